@@ -22,13 +22,16 @@ export {
 } from './read/project.ts';
 export { commandWords, isCutCommand } from './read/values.ts';
 export { changedMountWarnings, remotePathWarnings } from './release/changed-mounts.ts';
+export { gitCommitOf } from './release/commit.ts';
 export { composeConfig } from './release/config.ts';
 export { composeJobOf } from './release/converted-job.ts';
 export { composeDown } from './release/down.ts';
 export type { UpRequest } from './release/existing-project.ts';
 export { hostSettingNotes } from './release/host-settings.ts';
+export type { ReleaseLoss } from './release/losses.ts';
 export { composeBuild, composePull } from './release/new-images.ts';
 export { previewRelease } from './release/preview.ts';
+export { servicesOfProfiles } from './release/profiles.ts';
 export { runDependencies, unreleasedImage, whyRunFromFiles } from './release/run-plan.ts';
 export { withClusterValues } from './release/secrets.ts';
 export { selectServices, writesSharedData } from './release/selection.ts';

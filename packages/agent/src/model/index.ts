@@ -114,6 +114,7 @@ export * from './project/interpolated.ts';
 export * from './project/legacy.ts';
 export * from './project/mounts.ts';
 export * from './project/project.ts';
+export { withoutReruns } from './project/reruns.ts';
 export {
   concealRoutes,
   isSecretMiddlewareOption,
@@ -130,7 +131,7 @@ export * from './pushed-images.ts';
 export { canSpareServer } from './quorum.ts';
 export * from './quota.ts';
 export * from './readiness.ts';
-export { unqualifiedVolumeName, withCreatedVolumes } from './release/created-volumes.ts';
+export { unqualifiedVolumeName, withCreatedVolumes, withImageVolumes } from './release/created-volumes.ts';
 export { excludeEachOther } from './release/exclusive.ts';
 export {
   handoverModes,

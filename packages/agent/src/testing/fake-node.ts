@@ -24,6 +24,7 @@ export interface FakeOutcome {
   readonly healthy?: boolean | null;
   /** The type of a task event to report. */
   readonly event?: string;
+  readonly exitCode?: number;
   readonly details?: TaskEvent['Details'];
   /** The verdict of the container's health check. */
   readonly check?: Partial<ServiceCheckState>;
@@ -168,7 +169,7 @@ export class FakeNode {
   }
 
   #reportOf(alloc: Allocation): Allocation {
-    const { status, healthy = null, event, details = null, check } = this.#outcomeOf(alloc);
+    const { status, healthy = null, event, exitCode = 0, details = null, check } = this.#outcomeOf(alloc);
     const finished = status === 'complete' || status === 'failed';
     const health: AllocDeploymentStatus | null =
       healthy === null
@@ -195,6 +196,7 @@ export class FakeNode {
               : [
                   make(TaskEvent, {
                     Type: event,
+                    ExitCode: exitCode,
                     ...(details && { Details: details, Time: this.#clock.nowMs() * 1e6 }),
                   }),
                 ],

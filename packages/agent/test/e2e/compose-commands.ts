@@ -107,7 +107,7 @@ describe('projects of one name in two namespaces', { concurrency: true }, () => 
       expected,
       `${ours.stderr}\nSerai:\n${ours.stdout}\nDocker Compose:\n${expected}`,
     );
-    assert.match(ours.stderr, /db: would be replaced\n/);
+    assert.match(ours.stderr, /db: would be replaced: .+\n/);
     assert.deepEqual(ours.stderr.match(/\S+(?= is in no volume)/g), ['/etc']);
     assert.match(ours.stderr, /deletes the files that they have outside/);
   });

@@ -48,6 +48,8 @@ async function deployer(machine: ComposeMachine, name: string, policy = 'team'):
   mkdirSync(cwd);
   git(cwd, 'init');
   machine.file(`${name}/compose.yaml`, compose);
+  // The files name their commit, so they can't be in it.
+  machine.file(`${name}/.git/info/exclude`, '*');
   const { stdout } = await machine.serai(`acl token create -name=${name} -policy=${policy} -json`);
   const { SecretID } = JSON.parse(stdout) as { SecretID: string };
   return { name, cwd, env: { HOME: machine.directory, NOMAD_NAMESPACE: 'team', NOMAD_TOKEN: SecretID } };

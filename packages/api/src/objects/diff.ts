@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Diffs between job versions, and the response to a plan request.
 
-import { lazy, list, map, ptr, type Schema, type Static, str, struct, time, uint } from '../schema.ts';
+import { lazy, list, map, opt, ptr, type Schema, type Static, str, struct, time, uint } from '../schema.ts';
 import { AllocListStub } from './allocation.ts';
 import { AllocMetric, DesiredUpdates, Evaluation } from './evaluation.ts';
 
@@ -79,6 +79,8 @@ export const JobPlanResult = struct('JobPlanResult', {
   JobModifyIndex: uint,
   CreatedEvals: list(Evaluation),
   Diff: ptr(JobDiff),
+  /** For a Compose project: what changes in each service. Not in Nomad. */
+  ServiceChanges: opt(map(str)),
   NextPeriodicLaunch: time,
   Warnings: str,
 });

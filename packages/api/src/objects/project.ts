@@ -153,6 +153,10 @@ export const ProjectPlace = struct('ProjectPlace', {
 });
 export interface ProjectPlace extends Static<typeof ProjectPlace> {}
 
+/** The files that a release comes from, relative to the project's directory and in their order. */
+export const ProjectFiles = struct('ProjectFiles', { Compose: list(str), Env: list(str) });
+export interface ProjectFiles extends Static<typeof ProjectFiles> {}
+
 const summary = {
   Namespace: str,
   ID: str,
@@ -186,8 +190,8 @@ export const Project = struct('Project', {
   EnvNames: opt(list(ProjectEnvName)),
   /** The variables and env files that a release can take from the cluster. */
   StoredValues: opt(list(struct('StoredValue', { Name: str, IsEmpty: bool }))),
-  /** Null if they are unknown, because the job was registered directly. */
-  Profiles: list(str),
+  /** Those of the current release, if it has recorded them. */
+  Files: opt(ProjectFiles),
   /** The interpolated variables that have a value. */
   Variables: list(str),
   /** The relative sources of bind mounts that each path of a node stands for. */
@@ -204,7 +208,10 @@ export const ReleaseOptions = struct('ReleaseOptions', {
   /** The job file, which is stored with the job version. */
   Source: opt(str),
   Commit: opt(str),
-  Profiles: opt(list(str)),
+  /** Default: those of the last release. */
+  Files: opt(ProjectFiles),
+  /** The groups that belong to a profile, so that only a command that selects them starts them. */
+  OptionalGroups: opt(list(str)),
   /** The interpolated variables that have a value. */
   Variables: opt(list(str)),
   /** The relative sources of bind mounts that each path of a node stands for. */

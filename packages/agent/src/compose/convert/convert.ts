@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 // The entry point of the Compose converter: from text to a job file. It does no I/O of its own.
 
-import { parseDuration } from '@serai/api';
+import { type ProjectFiles, parseDuration } from '@serai/api';
 import { AppError } from '#base';
 import { envFileName, maxStopGraceMs } from '#model';
 import { type ClusterValues, UsedValues } from '../read/cluster-values.ts';
-import { type ComposeFile, type ComposeInput, type ProfileChoice, readCompose } from '../read/document.ts';
+import { type ComposeFile, type ComposeInput, readCompose } from '../read/document.ts';
 import type { ComposeProjectFiles } from '../read/file-access.ts';
 import { composeNames, type NamedFiles } from '../read/names.ts';
 import {
@@ -26,10 +26,10 @@ import { type ConvertedStack, convertStack } from './stack.ts';
 export interface ComposeProject extends NamedFiles, Partial<Omit<StackOptions, 'job' | 'project' | 'files'>> {
   /** Default: those in COMPOSE_PROFILES. */
   readonly profiles?: readonly string[];
-  /** What applies if neither selects any. */
-  readonly earlierProfiles?: ProfileChoice;
   /** Services that are included whatever their profiles. */
   readonly named?: readonly string[];
+  /** The names of its files, if it was read from a directory. */
+  readonly paths?: ProjectFiles;
   /** Access to the files that the project names. Without it, a relative path is an error. */
   readonly files?: ComposeProjectFiles;
   /** Completes `variables` and `files`. */
@@ -38,7 +38,7 @@ export interface ComposeProject extends NamedFiles, Partial<Omit<StackOptions, '
   readonly check?: (file: ComposeFile) => void;
 }
 
-/** Reads a project's files. It also returns the profiles that were chosen, and the variables without and with a value. */
+/** Reads a project's files. It also returns the variables without and with a value. */
 export function resolveCompose(
   source: ComposeProject,
   verbatimKey?: string,
@@ -65,20 +65,20 @@ export function resolveCompose(
         if (text !== '') filled.add(name);
       },
     },
-    profiles: chosen ?? source.earlierProfiles ?? [],
+    profiles: chosen ?? [],
     named: source.named,
     verbatimKey,
     markAt,
     readFile: (source.files ?? withoutFiles(values)).readFile,
   });
-  return { file, chosen, missing, filled, used };
+  return { file, missing, filled, used };
 }
 
 /** Converts a Compose project to a job file. @throws AppError `invalid` with the file or service and the fix */
 export function convertCompose(source: ComposeProject): ConvertedStack {
   const { project, job } = composeNames(source);
   const values = { ...source.variables, COMPOSE_PROJECT_NAME: project };
-  const { file, chosen, missing, filled, used } = resolveCompose(source);
+  const { file, missing, filled, used } = resolveCompose(source);
   const access = used.around(source.files ?? withoutFiles(values));
   const files: ComposeProjectFiles = {
     ...access,
@@ -118,23 +118,19 @@ export function convertCompose(source: ComposeProject): ConvertedStack {
     if (files.variable(name) === undefined) missing.add(name);
     else if (files.variable(name) !== '') filled.add(name);
   }
-  const kept = chosen
-    ? []
-    : file.profiles.map((name) => `the profile ${name} stays selected: to select none, pass -profile=`);
   return {
     ...stack,
     spans,
     fixedVariables: [...fixed],
     values: used.given,
     clusterValues: new Map([...unreadEnvFiles(file, source.cluster, used), ...used.ofCluster]),
-    profiles: file.profiles,
     // An unset variable may have a default in some of its uses.
     variableNames: { filled: [...filled.difference(missing)].sort(), unset: [...missing] },
     findings: rankedFindings([
       ...findingsOf('risk', [...empty, ...exposed]),
       ...stack.findings,
       ...findingsOf('difference', clusterValueNotes(used)),
-      ...findingsOf('difference', [...kept, ...gracePeriodRemarks(file), ...swarmTemplateRemarks(file)]),
+      ...findingsOf('difference', [...gracePeriodRemarks(file), ...swarmTemplateRemarks(file)]),
     ]),
   };
 }

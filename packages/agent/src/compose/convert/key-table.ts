@@ -126,7 +126,7 @@ export const composeKeys: readonly ComposeKeyRule[] = [
   ),
   honored(
     service('profiles'),
-    'Those of the last release stay selected, unless `-profile` or `COMPOSE_PROFILES` is set. `-profile=` selects none',
+    'Only `-profile`, `COMPOSE_PROFILES` or its name selects such a service. A release leaves the others as they are',
   ),
   honored(
     service('restart deploy.restart_policy.{condition,max_attempts}'),

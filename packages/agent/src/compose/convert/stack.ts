@@ -5,7 +5,7 @@ import type { ReleaseOptions, ValueSpan } from '@serai/api';
 import { shellQuote } from '#base';
 import type { ComposeFile } from '../read/document.ts';
 import { mergeCompose } from '../read/merge.ts';
-import { scalarString } from '../read/values.ts';
+import { mappingOf, scalarString, stringList } from '../read/values.ts';
 import { buildCommand } from './builds.ts';
 import { composeJobType } from './deploy.ts';
 import { applyDockerProxies } from './docker-proxies.ts';
@@ -71,7 +71,8 @@ export interface ConvertedStack {
   readonly pullPolicies: ReadonlyMap<string, string | undefined>;
   /** The services whose number of replicas the files set. */
   readonly fixedCounts: readonly string[];
-  readonly profiles: readonly string[];
+  /** The services that belong to a profile, whether it is selected or not. */
+  readonly optional: readonly string[];
   /** The CIDR of each `host_network` that the node must define, by name. */
   readonly hostNetworks: ReadonlyMap<string, string>;
   /** The services that publish a port without naming its address. */
@@ -98,7 +99,7 @@ export interface ConvertedStack {
 
 /** Returns the options of a release that follow from its files. */
 export const releaseOptionsOf = ({
-  profiles,
+  optional,
   variableNames,
   fixedCounts,
   interpolated,
@@ -108,7 +109,7 @@ export const releaseOptionsOf = ({
   values,
   clusterValues,
 }: ConvertedStack): ReleaseOptions => ({
-  Profiles: profiles,
+  OptionalGroups: optional,
   Variables: variableNames.filled,
   UnsetVariables: variableNames.unset,
   FixedCounts: fixedCounts,
@@ -126,7 +127,7 @@ export function convertStack(
   options: StackOptions,
 ): Omit<
   ConvertedStack,
-  'variableNames' | 'profiles' | 'spans' | 'fixedVariables' | 'values' | 'clusterValues'
+  'variableNames' | 'spans' | 'fixedVariables' | 'values' | 'clusterValues'
 > & {
   readonly variable: ComposeSecrets;
 } {
@@ -190,6 +191,7 @@ export function convertStack(
     uploads: context.uploads,
     pullPolicies: new Map(services.map(({ name, section }) => [name, scalarString(section['pull_policy'])])),
     fixedCounts: services.flatMap(({ name, hasCount }) => (hasCount ? name : [])),
+    optional: Object.keys(file.allServices).filter((name) => hasProfile(file.allServices[name])),
     hostNetworks: context.hostNetworks,
     withoutPortAddress: services.filter(lacksPortAddress).map(({ name }) => name),
     hostVolumes: [...context.hostVolumes],
@@ -203,6 +205,7 @@ export function convertStack(
   };
 }
 
+const hasProfile = (section: unknown): boolean => stringList(mappingOf(section)['profiles']).length > 0;
 const lacksPortAddress = ({ ports }: ComposeService): boolean => ports.some(({ address }) => address === '');
 
 function imagePlatformsOf(services: readonly ComposeService[]): Map<string, string> {

@@ -35,24 +35,6 @@ export const maxExpandedSize = 8 * 1024 * 1024;
 const sizePerValue = 16;
 const sections = ['services', 'volumes', 'configs', 'secrets', 'networks'] as const;
 
-/** The names of profiles, or the services of a project that has no record of its profiles. */
-export type ProfileChoice = readonly string[] | { readonly services: readonly string[] };
-
-/** Without a record, a profile counts as selected if all of its services run. */
-function selectedProfiles(
-  choice: ProfileChoice,
-  services: readonly (readonly [string, YamlMapping])[],
-): string[] {
-  if (!('services' in choice)) return choice.filter((name) => name !== '');
-  const profilesOf = (runs: boolean): Set<string> =>
-    new Set(
-      services.flatMap(([name, { profiles }]) =>
-        choice.services.includes(name) === runs ? stringList(profiles) : [],
-      ),
-    );
-  return [...profilesOf(true).difference(profilesOf(false))];
-}
-
 /** A Compose file after aliases, variables, `extends` and profiles have been resolved. */
 export interface ComposeFile {
   readonly name: string;
@@ -63,8 +45,6 @@ export interface ComposeFile {
   readonly configs: YamlMapping;
   readonly secrets: YamlMapping;
   readonly networks: YamlMapping;
-  /** The selected profiles. */
-  readonly profiles: readonly string[];
   /** The services that belong only to other profiles. */
   readonly leftOut: readonly string[];
   /** The top-level keys that are not part of this object, except `version` and extensions. */
@@ -84,8 +64,8 @@ export interface ComposeInput extends ComposeText {
   /** Further files that are merged into it, in order. */
   readonly overrides?: readonly ComposeText[] | undefined;
   readonly scope: Interpolation;
-  readonly profiles: ProfileChoice;
-  /** Services that are included whatever their profiles. Each is then selected as the profile `service:<name>`. */
+  readonly profiles: readonly string[];
+  /** Services that are included whatever their profiles. */
   readonly named?: readonly string[] | undefined;
   /** A key below which nothing is interpolated. */
   readonly verbatimKey?: string | undefined;
@@ -132,13 +112,11 @@ export function readCompose(input: ComposeInput): ComposeFile {
     ([name, service]) => [name, mappingOf(service)] as const,
   );
   if (services.length === 0) throw invalid(input, 'there are no services in it');
-  const profiles = selectedProfiles(input.profiles, services);
   const isWanted = (name: string, service: YamlMapping): boolean => {
     const own = stringList(service['profiles']);
-    return own.length === 0 || [...own, '*', `service:${name}`].some((each) => profiles.includes(each));
+    const isNamed = input.named?.includes(name) === true;
+    return own.length === 0 || isNamed || [...own, '*'].some((each) => input.profiles.includes(each));
   };
-  for (const [name, service] of services)
-    if (input.named?.includes(name) && !isWanted(name, service)) profiles.push(`service:${name}`);
   return {
     name: scalarString(top['name']) ?? '',
     allServices: Object.fromEntries(services),
@@ -147,7 +125,6 @@ export function readCompose(input: ComposeInput): ComposeFile {
     configs: mappingOf(top['configs']),
     secrets: mappingOf(top['secrets']),
     networks: mappingOf(top['networks']),
-    profiles,
     leftOut: services.flatMap(([name, service]) => (isWanted(name, service) ? [] : [name])),
     otherKeys: Object.keys(top).filter(
       (key) => !/^(x-.*|version|name)$/.test(key) && !sections.some((each) => each === key),

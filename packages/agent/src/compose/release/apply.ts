@@ -19,6 +19,7 @@ import { checkSameDaemon } from './container-checks.ts';
 import { dockerVolumesOf } from './data-mounts.ts';
 import type { Inspection } from './inspect.ts';
 import { purgeLegacyBatchJob } from './legacy.ts';
+import { filesToRecord } from './losses.ts';
 import type { planRelease, ReleasePlan } from './plan.ts';
 import { recreatedGroups, releasedPart } from './selection.ts';
 import type { ComposeSession } from './session.ts';
@@ -154,16 +155,19 @@ async function dryRun(
 function submitRelease(
   { client, namespace }: ComposeSession,
   { request, record, imageSources, job: previous }: Parameters<typeof planRelease>[0],
-  { spec, job, hcl, stack, items, pulled, optionallyPulled, kept = [] }: ReleasePlan,
+  plan: ReleasePlan,
 ): Promise<Operation> {
+  const { spec, job, hcl, stack, items, pulled, optionallyPulled, kept = [] } = plan;
   const Options = {
     // The job file has all services as the files define them.
     Source: request.selection ? '' : hcl,
     KeptGroups: kept,
-    KeepsOtherGroups: request.selection !== undefined,
+    // Nobody has accepted the removal of a service that another release adds meanwhile.
+    KeepsOtherGroups: true,
     RemovedGroups: (previous?.TaskGroups ?? []).flatMap(({ Name }) => (findTaskGroup(job, Name) ? [] : Name)),
-    RecreatedGroups: recreatedGroups(job, request, namespace),
+    RecreatedGroups: recreatedGroups(plan, request, namespace),
     Commit: request.commit,
+    ...(request.files && { Files: filesToRecord(record?.Files ?? undefined, request.files) }),
     ...releaseOptionsOf(stack),
     PullGroups: pulled,
     OptionalPullGroups: optionallyPulled,

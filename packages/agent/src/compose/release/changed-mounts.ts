@@ -23,7 +23,7 @@ export async function changedMountWarnings(
   const { uploads } = convertCompose({
     ...(await read()),
     earlier,
-    earlierProfiles: { services: [...earlier.keys()] },
+    named: [...earlier.keys()],
     namespace: job.Namespace,
     volumes: job.Meta?.['compose_volumes'] === 'host' ? 'host' : 'docker',
     ingress: job.Meta?.['compose_ingress'] !== 'false',

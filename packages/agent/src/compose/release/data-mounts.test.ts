@@ -5,7 +5,6 @@ import { test } from 'node:test';
 import { dataChangingGroup } from '#model';
 import {
   dataHosts,
-  forgottenVolumeNotes,
   movedFromData,
   replacedAnonymousVolume,
   replicasOnAnonymousVolume,
@@ -72,15 +71,6 @@ test('replicas may share a named volume, but not an anonymous one', () => {
   assert.equal(find(2, 'a'.repeat(64)), 'shard');
   assert.equal(find(1, 'a'.repeat(64)), undefined);
   assert.equal(find(2, 'shop_uploads'), undefined);
-});
-
-test('an anonymous volume is named when the job stops mounting it', () => {
-  const anonymous = 'a'.repeat(64);
-  const cache = { Name: 'cache', Config: { mount: [{ source: anonymous }, { source: 'shop_data' }] } };
-  assert.deepEqual(forgottenVolumeNotes([cache], [cache]), []);
-  const notes = forgottenVolumeNotes([cache], []);
-  assert.equal(notes.length, 1);
-  assert.match(notes[0] ?? '', new RegExp(`^cache: .* ${anonymous}`));
 });
 
 test('a missing volume is matched with one whose name differs only in case or punctuation', () => {

@@ -75,20 +75,6 @@ export const dockerVolumesOf = (tasks: readonly Pick<Task, 'Name' | 'Config'>[])
     ),
   );
 
-/** Describes the anonymous volumes that only the previous job remembers, and that the next one no longer mounts. */
-export function forgottenVolumeNotes(
-  previous: readonly Pick<Task, 'Name' | 'Config'>[],
-  next: readonly Pick<Task, 'Config'>[],
-): string[] {
-  const kept = new Set(next.flatMap(mountSources));
-  return dockerVolumesOf(previous)
-    .filter(({ name }) => isAnonymousVolume(name) && !kept.has(name))
-    .map(
-      ({ service, name }) =>
-        `${service}: the job no longer mounts the anonymous volume ${name}. Its data stays in Docker: to use it again, declare it as an external volume`,
-    );
-}
-
 /**
  * Finds an anonymous volume that a task mounts, although the containers of its service have another one at that path.
  * This happens when Compose recreates the volume after the job took it over, such as after a rollback.

@@ -2,7 +2,7 @@
 // Decides what `compose up` keeps from a project that exists already.
 
 import { hostname } from 'node:os';
-import type { HostVolumeStub, Job } from '@serai/api';
+import type { HostVolumeStub, Job, ProjectFiles } from '@serai/api';
 import { AppError, UsageError } from '#base';
 import { serviceNames, tasksOf } from '#model';
 import type { LocalComposeProject } from '../docker/local-docker.ts';
@@ -32,6 +32,8 @@ export interface UpRequest {
   readonly pull: boolean;
   /** The Git commit of the project's directory, or ''. */
   readonly commit: string;
+  /** Undefined for a release that neither compares nor records its files. */
+  readonly files?: ProjectFiles | undefined;
   readonly sharesData: boolean;
   readonly allowEgress: boolean;
   /** Whether the user has chosen the project's name. */

@@ -22,6 +22,7 @@ import { dockerVolumesOf } from './data-mounts.ts';
 import { type ExistingProject, isMigrated, type UpRequest, volumeMode } from './existing-project.ts';
 import { findTargetNode, type TargetNode } from './nodes.ts';
 import { otherSharedWriters } from './other-jobs.ts';
+import { profileSelection } from './profiles.ts';
 import { type ComposeSession, checkComposeOwner, findComposeJob } from './session.ts';
 import { withSwarmVariables } from './swarm-files.ts';
 import { listHostVolumes } from './volumes.ts';
@@ -76,9 +77,9 @@ export async function inspectProject(
       node.isThisMachine || request.migrate ? await LocalComposeProject.find(project, session) : undefined,
   };
 
-  const earlierProfiles = record?.Profiles ?? { services: serviceNames(job) };
-  const named = request.selection?.services ?? [];
-  const source = withSwarmVariables({ ...given, names, earlierProfiles, named }, session, request, existing);
+  // The project's other services take part in the conversion, since they share its volumes and networks.
+  const named = [...(request.selection?.services ?? []), ...serviceNames(job)];
+  const source = withSwarmVariables({ ...given, names, named }, session, request, existing);
   const dockerVolumesIn = (volumes: 'docker' | 'host'): string[] => {
     const { profiles } = request;
     const stack = convertCompose({ ...source, profiles, namespace, volumes, isSurvey: true });
@@ -93,7 +94,7 @@ export async function inspectProject(
   return {
     ...existing,
     source,
-    request,
+    request: { ...request, selection: request.selection ?? profileSelection(source, request, job) },
     project,
     namespace,
     node,

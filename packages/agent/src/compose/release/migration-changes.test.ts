@@ -10,7 +10,6 @@ import {
   portsAddedByMigration,
   portsOpenedByMigration,
   privilegesLostByMigration,
-  removedServiceNotes,
   sameServiceOnSameData,
   scaledDownByMigration,
 } from './migration-changes.ts';
@@ -113,13 +112,6 @@ test('a migration names the ports that would lose their address restriction', ()
   assert.deepEqual(check('loopback', '127.0.0.1'), []);
   assert.deepEqual(check('default', '0.0.0.0', '::'), []);
   assert.deepEqual(check('default'), []);
-});
-
-test('an update names the services that it stops', () => {
-  const db = { Name: 'db' };
-  const web = { Name: 'web' };
-  assert.match(removedServiceNotes([db, web], [db]).join('\n'), /^web: is no longer[^\n]*$/);
-  assert.deepEqual(removedServiceNotes([db], [db, web]), []);
 });
 
 test('a migration names a command or user that differs from the file and the image', () => {

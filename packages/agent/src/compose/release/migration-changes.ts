@@ -33,19 +33,6 @@ export function leftBehindByMigration(
   return [...new Set(found)];
 }
 
-/** Describes the services that an update stops because they are no longer in the project. Compose leaves them running. */
-export function removedServiceNotes(
-  previous: readonly Pick<Task, 'Name'>[],
-  next: readonly Pick<Task, 'Name'>[],
-): string[] {
-  return previous
-    .filter(({ Name }) => !next.some((task) => task.Name === Name))
-    .map(
-      ({ Name }) =>
-        `${Name}: is no longer in the files or the selected profiles, so it stops, at the latest when the release has succeeded`,
-    );
-}
-
 /** The variables that Compose adds from the `proxies` in Docker's client configuration. */
 const proxyVariable = /^(https?|ftp|no|all)_proxy=/i;
 

@@ -20,13 +20,11 @@ async function loadProject(session: ComposeSession, source: ComposeProject, name
   const { project, job: id } = composeNames(source);
   const job = await findComposeJob(session, id);
   checkComposeOwner(job, project);
-  const record = job && (await session.client.value(routes.project.get, { params: { id } }));
 
   const convert = (prefersBuild: boolean) =>
     convertCompose({
       ...source,
       named,
-      earlierProfiles: record?.Profiles ?? [],
       ingress: job?.Meta?.['compose_ingress'] !== 'false',
       prefersBuild,
       createsVolumes: true,

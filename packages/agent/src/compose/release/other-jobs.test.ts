@@ -40,7 +40,7 @@ test('a new project is told of a stopped one that has a volume of the same name'
     const found = await renamedProjectNotes(session as never, 'new', { used, existing });
     return found.join();
   };
-  assert.match(await notes(true, ['dev/old--uploads']), /volume uploads starts empty.*"name: old"/);
+  assert.match(await notes(true, ['dev/old--uploads']), /volume uploads would start empty.*"name: old"/);
   assert.equal(await notes(false, ['dev/old--uploads']), '');
   assert.equal(await notes(true, ['dev/old--cache', 'shared.media']), '');
   assert.equal(await notes(true, ['dev/old--uploads', 'dev/new--uploads']), '');

@@ -85,7 +85,7 @@ export async function renamedProjectNotes(
     const volume = created.find((name) => prefixes.some((each) => existing.has(each + name)));
     if (Stop && project && volume)
       return [
-        `the volume ${volume} starts empty, and the stopped project "${project}" has one of that name. If you renamed that project or its directory, stop this one, and get the data back with "name: ${project}" at the top of the Compose file`,
+        `The volume ${volume} would start empty, and the stopped project "${project}" has one of that name. If you renamed that project or its directory, get the data back with "name: ${project}" at the top of the Compose file`,
       ];
   }
   return [];

@@ -112,28 +112,6 @@ test('a release is refused if it would empty a variable of the project by accide
   }
 });
 
-test('profiles stay selected until others are, also in a project without a record of them', () => {
-  const services = {
-    web: { image: 'a:1' },
-    mail: { image: 'a:1', profiles: ['mail', 'all'] },
-    debug: { image: 'a:1', profiles: ['all'] },
-  };
-  const running = (earlierProfiles: object, ...profiles: string[]): string | undefined =>
-    plan(
-      {},
-      {
-        source: { text: JSON.stringify({ services }), earlierProfiles },
-        request: { profiles, hostname: '' },
-      },
-    )
-      .job.TaskGroups?.map(({ Name }) => Name)
-      .join();
-  assert.deepEqual(
-    [running(['mail']), running({ services: ['web', 'mail'] }), running(['mail'], '')],
-    ['web,mail', 'web,mail', 'web'],
-  );
-});
-
 test('a shared value counts once, and too large an environment names the Compose file', () => {
   const sharing = (size: number): object =>
     Object.fromEntries(
@@ -220,16 +198,6 @@ test('an update keeps -ingress=false', () => {
     [settingOf(undefined, kept), settingOf(true, kept), settingOf(undefined)],
     ['false', undefined, undefined],
   );
-});
-
-test('renaming a service says that the data of its own volumes stays behind', () => {
-  const redis = { image: 'redis:7', volumes: ['/data'] };
-  const before = after(plan({ redis }));
-  assert.match(
-    plan({ cache: redis }, before).findings[0]?.text ?? '',
-    /^redis: its data in \/data stays behind/,
-  );
-  assert.ok(!plan({ redis }, before).findings.some(({ text }) => text.includes('stays behind')));
 });
 
 test('a service that 0.3.0 restarted by default is released only with a restart policy', () => {

@@ -21,17 +21,12 @@ import { type Finding, findingsOf, rankedFindings } from '../convert/findings.ts
 import type { EarlierService, PushedContent } from '../convert/service-context.ts';
 import type { ConvertedStack } from '../convert/stack.ts';
 import { type ComposeJob, composeJobOf, securityRiskOf } from './converted-job.ts';
-import { dockerVolumesOf, forgottenVolumeNotes } from './data-mounts.ts';
+import { dockerVolumesOf } from './data-mounts.ts';
 import { hasData, type ImageSources, isLatestTag, isPullRequested } from './image-sources.ts';
 import type { Inspection } from './inspect.ts';
 import { checkLegacySecrets, isLegacyReadOnlyBind, strayVolumeNames } from './legacy.ts';
-import {
-  privilegesLostByMigration,
-  removedServiceNotes,
-  scaledDownByMigration,
-} from './migration-changes.ts';
+import { privilegesLostByMigration, scaledDownByMigration } from './migration-changes.ts';
 import { variableItems } from './secrets.ts';
-import { abandonedVolumeNotes } from './volumes.ts';
 
 /** A release of a Compose project. */
 export interface ReleasePlan extends ComposeJob {
@@ -90,13 +85,10 @@ export function planRelease(
   const migrated = inspection.isMigration ? (inspection.local?.containers ?? []) : [];
   const findings = [
     ...findingsOf('risk', [
-      ...forgottenVolumeNotes(tasksOf(previous), tasks),
-      ...abandonedVolumeNotes(previous, tasks),
       ...scaledDownByMigration(migrated, job.TaskGroups ?? []),
       ...(inspection.hostVolumes ? [] : [noVolumeAccessNote]),
     ]),
     ...findingsOf('difference', [
-      ...removedServiceNotes(previous?.Stop ? [] : tasksOf(previous), tasks),
       ...notUpgraded.map(
         (task) =>
           `${task.Name}: has data, so it keeps the ${task.Config?.['image']} that it runs: upgrade it with -pull`,

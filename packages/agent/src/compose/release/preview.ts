@@ -9,6 +9,7 @@ import {
   isScheduledGroup,
   isStoppedGroup,
   itemUses,
+  mustStopBetween,
   pushedImageOf,
   runsOnce,
   updateSurge,
@@ -80,12 +81,21 @@ export async function previewRelease(
   const edited = itemUses(draft.job).filter(
     ({ name }) => draft.items.has(name) && draft.items.get(name) !== inspection.variable?.Items?.[name],
   );
-  const recreated = recreatedGroups(draft.job, request, session.namespace);
-  const isReplaced = ({ Name, Tasks }: TaskGroup): boolean =>
-    Boolean(planned?.Annotations?.DesiredTGUpdates?.[Name]?.DestructiveUpdate) ||
-    !services.includes(Name) ||
-    recreated.includes(Name) ||
-    edited.some(({ service }) => Tasks?.some((task) => task.Name === service));
+  const recreated = recreatedGroups(draft, request, session.namespace);
+  const reasonsOf = ({ Name, Tasks }: TaskGroup): string[] => {
+    const names = (Tasks ?? []).map((task) => task.Name);
+    const isUpdated = planned?.Annotations?.DesiredTGUpdates?.[Name]?.DestructiveUpdate;
+    const changes = names.flatMap((name) => planned?.ServiceChanges?.[name] ?? []);
+    return [
+      ...(services.includes(Name) ? [] : ['new image or files']),
+      ...(isUpdated ? [changes.join(', ') || 'its instances are outdated'] : []),
+      ...edited.flatMap(({ service, variable, name }) =>
+        names.includes(service) ? `${variable ?? name} changed` : [],
+      ),
+      ...(recreated.includes(Name) ? ['-force-recreate'] : []),
+    ];
+  };
+  const isReplaced = (group: TaskGroup): boolean => reasonsOf(group).length > 0;
 
   const outcomeOf = (group: TaskGroup): string => {
     const { Name, Tasks } = group;
@@ -97,7 +107,7 @@ export async function previewRelease(
       return before ? 'would run if it or a service that waits for it is replaced' : 'would run';
     if (!before || isStoppedGroup(before)) return 'would start';
     if (before.Count === 0) return `would be scaled from 0 to ${group.Count}`;
-    if (isReplaced(group)) return replaced;
+    if (isReplaced(group)) return `${replaced}: ${reasonsOf(group).join(', ')}`;
     const condition = Tasks?.map((task) => conditions.get(task.Name)).find(Boolean);
     if (condition) return `${replaced} only if ${condition}`;
     if (draft.pulled.includes(Name)) return `${replaced} if there is a newer image`;
@@ -118,6 +128,9 @@ export async function previewRelease(
     lines: [
       ...groups.map((group) => `${group.Name}: ${outcomeOf(group)}`),
       ...removed.map(({ Name }) => `${Name}: would be removed`),
+      ...(running && mustStopBetween(running, draft.job)
+        ? ['All services would stop first, since old and new ones must not run side by side']
+        : []),
       ...(down.length > 0
         ? [`Down while being replaced, since the old instance stops first: ${down.join(', ')}`]
         : []),

@@ -31,11 +31,6 @@ test('a run has the released service, unless this checkout has pulled a new imag
   assert.deepEqual(runDependencies(basis('tool', {}), true).missing, ['cache']);
 });
 
-test('a named service stays selected without the rest of its profile', () => {
-  const { profiles } = convertCompose({ text, named: ['cache'] });
-  assert.deepEqual(composeConfig({ text, earlierProfiles: profiles }, []).names.services, ['web', 'cache']);
-});
-
 test('the output of "config" means the same as its input', () => {
   const first = composeConfig({ text, variables: { PW: '0123$x' } }, []);
   assert.equal(composeConfig({ text: first.yaml }, []).json, first.json);

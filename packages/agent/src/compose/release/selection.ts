@@ -61,7 +61,8 @@ const groupsOfServices = (job: Job, services: readonly string[]): TaskGroup[] =>
   (job.TaskGroups ?? []).filter(({ Tasks }) => Tasks?.some(({ Name }) => services.includes(Name)));
 
 /** Returns the groups that a release replaces even if they are unchanged. */
-export function recreatedGroups(job: Job, { recreated }: UpRequest, namespace: string): string[] {
+export function recreatedGroups(plan: ReleasePlan, { recreated }: UpRequest, namespace: string): string[] {
+  const job = releasedPart(plan);
   if (recreated && job.Type !== 'service')
     throw new UsageError(
       `restart global services with "serai job restart -on-error=fail -namespace=${namespace} ${job.ID}"`,
@@ -74,14 +75,16 @@ export function recreatedGroups(job: Job, { recreated }: UpRequest, namespace: s
 export const releasedPart = ({ job, kept = [] }: ReleasePlan): Job => withoutGroups(job, kept);
 
 /** Returns the job metadata for a release of some services. Throws if it changes, which would replace the others too. */
-function keptMeta(previous: Job, next: Job): Job['Meta'] {
+function keptMeta(previous: Job, next: Job, kept: readonly TaskGroup[]): Job['Meta'] {
   const changed = Object.keys({ ...previous.Meta, ...next.Meta }).find(
     (key) => key !== 'compose_build' && previous.Meta?.[key] !== next.Meta?.[key],
   );
-  if (changed === undefined) return previous.Meta;
+  if (changed === undefined) return kept.length > 0 ? previous.Meta : next.Meta;
+  const running = kept.filter((group) => !isStoppedGroup(group)).map(({ Name }) => Name);
+  if (running.length === 0) return next.Meta;
   throw new AppError(
     'conflict',
-    `the setting ${changed} changes for all services: run this command without naming any`,
+    `the setting ${changed} changes for all services: select ${running.join(', ')} too, or stop them first`,
   );
 }
 
@@ -111,7 +114,7 @@ export function narrowedPlan(
       return names.includes(name) ? [DependsOn ? { ...group, DependsOn } : group] : [];
     });
   };
-  const Meta = previous && kept.length > 0 ? keptMeta(previous, plan.job) : plan.job.Meta;
+  const Meta = previous ? keptMeta(previous, plan.job, kept) : plan.job.Meta;
 
   const services = new Set(serviceNames(own));
   const others = [...tasksOf(plan.job), ...kept].filter(({ Name }) => !services.has(Name));

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // `compose up`: inspects a project, plans its release, checks that no data is at stake, builds, and applies the plan.
 
-import { allowListAttribute, routes, unlessStatus } from '@serai/api';
+import { allowListAttribute, IngressSettings, make, routes, unlessStatus } from '@serai/api';
 import { tasksOf } from '#model';
 import type { ComposeProject } from '../convert/convert.ts';
 import { checkNoErrors, type Finding, findingsOf, rankedFindings } from '../convert/findings.ts';
@@ -10,12 +10,15 @@ import { readLocalDockerSettings } from '../docker/local-settings.ts';
 import { applyRelease, checkAdmission, type ReleaseOutcome } from './apply.ts';
 
 import { saveBuildArgs, withSavedBuildArgs } from './checkout.ts';
+import { olderCommitWarnings } from './commit.ts';
 import { checkJobType, checkProjectData } from './data-checks.ts';
 import { checkSameProject, type UpRequest } from './existing-project.ts';
+import { exposureChanges } from './exposure.ts';
 import { checkBindAddress, checkDockerFirewall, hostSettingNotes } from './host-settings.ts';
 import { chooseImageSources, type ImageSources, isPullRequested } from './image-sources.ts';
 import { type Inspection, inspectProject } from './inspect.ts';
 import { localImages } from './local-images.ts';
+import { dataLeftBehind, otherFiles, type ReleaseLoss, removedServices } from './losses.ts';
 import { filesOmittedByMigration } from './migration-changes.ts';
 import { readableNodes } from './nodes.ts';
 import { renamedProjectNotes } from './other-jobs.ts';
@@ -29,6 +32,8 @@ import { checkWritableLayers } from './writable-layer.ts';
 export interface UpSession extends PushSession {
   /** Receives all findings before anything is built or changed. */
   readonly report: (findings: readonly Finding[]) => void;
+  /** Receives what the release would lose, before anything is built or changed. Throws unless that is accepted. */
+  readonly confirm: (losses: readonly ReleaseLoss[]) => Promise<void>;
 }
 
 /** Plans a release of the services that its request selects. */
@@ -70,7 +75,32 @@ export async function draftRelease(session: UpSession, source: ComposeProject, r
   const findings = [...(await checkRelease(session, inspection, draft)), ...draft.findings];
   session.report(rankedFindings(await findingsForIngress(session, findings)));
   await checkAdmission(session, inspection, draft);
+  // A one-off run changes nothing of the project.
+  if (request.selection?.keeps !== 'none') await reviewChange(session, inspection, draft);
   return { inspection, draft };
+}
+
+/** Reports how a release differs from the running one in its routes, ports and commit, and has its losses confirmed. */
+async function reviewChange(session: UpSession, inspection: Inspection, { job, stack }: ReleasePlan) {
+  const { job: previous, record, request, source } = inspection;
+  const settings =
+    previous && (await unlessStatus([403, 404], session.client.value(routes.ingress.settings, {})));
+  const running = record?.Releases?.find((each) => each.Number === record.Release);
+  const checkout = { cwd: source.files?.absolute('.') ?? session.cwd, env: session.env };
+  const notes = [
+    ...exposureChanges(previous, job, settings ?? make(IngressSettings, {})),
+    ...(await olderCommitWarnings(checkout, request.commit, running?.Commit)),
+  ];
+  session.report(findingsOf('risk', notes));
+
+  const volumes = { used: stack.hostVolumes, existing: inspection.namespaceVolumes };
+  const renamed = previous ? [] : await renamedProjectNotes(session, job.ID, volumes);
+  await session.confirm([
+    ...otherFiles(record?.Files ?? undefined, request.files),
+    ...removedServices(previous, job),
+    ...dataLeftBehind(previous, job),
+    ...renamed.map((text): ReleaseLoss => ({ text, flag: '-yes' })),
+  ]);
 }
 
 /** Plans and checks a release, builds and pushes its images and files, and returns the plan that refers to them. */
@@ -133,11 +163,9 @@ async function checkRelease(
     await checkDockerFirewall(groups, settings?.firewall, () => haveAllowLists(session).catch(() => false));
 
   const migrated = isMigration ? (local?.containers ?? []) : [];
-  const volumes = { used: stack.hostVolumes, existing: inspection.namespaceVolumes };
   const risks = [
     ...filesOmittedByMigration(migrated, 1 + (inspection.source.overrides?.length ?? 0)),
     ...(await checkProjectData(session, inspection, { stack, job })),
-    ...(inspection.job ? [] : await renamedProjectNotes(session, job.ID, volumes)),
     ...(local ? await checkWritableLayers(migrated, tasksOf(job), (each) => local.writtenPaths(each)) : []),
   ];
   const notes = settings ? hostSettingNotes(groups, settings, stack.environments) : [];

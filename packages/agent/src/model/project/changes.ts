@@ -63,21 +63,32 @@ function comparableServices(job: Job | undefined): Map<string, Service> {
   return services;
 }
 
-/** Describes what a release changes, with one line for each service and without any value of the environment. */
-export function releaseChanges(previous: Job | undefined, next: Job): string[] {
+/** Describes what a release changes in each service, by name, without any value of the environment. */
+export function serviceChanges(previous: Job | undefined, next: Job): Map<string, string> {
   const before = comparableServices(previous);
   const after = comparableServices(next);
   const moved = previous ? changedMounts(previous, next) : [];
-  const lines = [...new Set([...after.keys(), ...before.keys()])].flatMap((name) => {
+  const describe = (name: string): string[] => {
     const a = before.get(name);
     const b = after.get(name);
-    if (!a || !b) return `${name}: ${b ? 'added' : 'removed'}`;
+    if (!a || !b) return [b ? 'added' : 'removed'];
     const data = moved.flatMap(({ from, to }) =>
       to?.Service === name ? `${to.Target} is on ${to.Source} instead of ${from.Source}` : [],
     );
-    const parts = [...data, ...describeServiceChanges(a, b)];
-    return parts.length > 0 ? `${name}: ${parts.join(', ')}`.slice(0, keptChangeLength).toWellFormed() : [];
-  });
+    return [...data, ...describeServiceChanges(a, b)];
+  };
+
+  const changes = new Map<string, string>();
+  for (const name of new Set([...after.keys(), ...before.keys()])) {
+    const text = describe(name).join(', ');
+    if (text !== '') changes.set(name, text.slice(0, keptChangeLength).toWellFormed());
+  }
+  return changes;
+}
+
+/** Describes what a release changes, with one line for each service. */
+export function releaseChanges(previous: Job | undefined, next: Job): string[] {
+  const lines = [...serviceChanges(previous, next)].map(([name, text]) => `${name}: ${text}`);
   return lines.length > keptChanges
     ? [...lines.slice(0, keptChanges), `and ${lines.length - keptChanges} more`]
     : lines;
@@ -95,13 +106,28 @@ function* describeServiceChanges(a: Service, b: Service): Generator<string> {
       yield `${name} ${!a.values.has(name) ? 'added' : b.values.has(name) ? 'changed' : 'removed'}`;
   if (differs(({ task }) => task.Healthcheck ?? null))
     yield `health check timing ${!a.task.Healthcheck ? 'added' : b.task.Healthcheck ? 'changed' : 'removed'}`;
-  if (differs(settingsWithoutOwnMessage)) yield 'settings changed';
+  const changed = Object.entries(settingsByKind(a)).filter(
+    ([kind, part]) => !equalObjects(part, settingsByKind(b)[kind]),
+  );
+  for (const [kind] of changed) yield `${kind} changed`;
 }
 
-function settingsWithoutOwnMessage({ group, task }: Service): unknown {
-  const Config = { ...task.Config, image: '', command: '', args: null };
-  return [
-    { ...group, Count: 0, StoppedCount: 0, Tasks: null, Scaling: null, Constraints: null },
-    { ...task, Config, Artifacts: null, Templates: null, Env: null, Healthcheck: null, Constraints: null },
-  ];
+/** Splits the settings that have no message of their own into the kinds that a description names. */
+function settingsByKind({ group, task }: Service): Record<string, unknown> {
+  const { Networks, Services, Volumes, DependsOn, Update, ...otherOfGroup } = group;
+  const { Services: ofTask, VolumeMounts, Resources, RestartPolicy, Config, ...otherOfTask } = task;
+  const { mount, volumes, image: _image, command: _command, args: _args, ...config } = Config ?? {};
+  return {
+    'ports or networks': Networks,
+    'routes or checks': [Services, ofTask],
+    mounts: [Volumes, VolumeMounts, mount ?? null, volumes ?? null],
+    resources: Resources,
+    dependencies: DependsOn ?? null,
+    'update or restart policy': [Update, RestartPolicy],
+    'other settings': [
+      { ...otherOfGroup, Count: 0, StoppedCount: 0, Tasks: null, Scaling: null, Constraints: null },
+      { ...otherOfTask, Artifacts: null, Templates: null, Env: null, Healthcheck: null, Constraints: null },
+      config,
+    ],
+  };
 }

@@ -93,6 +93,15 @@ export function errorExitCode({ State, Events }: Pick<TaskState, 'State' | 'Even
   return State === 'dead' && last?.Type === 'Terminated' ? last.ExitCode || undefined : undefined;
 }
 
+/** Whether a task has crashed in an allocation that has not become healthy in its deployment. */
+export function crashedDuringDeployment(alloc: Allocation, task: string): boolean {
+  const { DeploymentID, DeploymentStatus, NextAllocation, TaskStates } = alloc;
+  if (!DeploymentID || DeploymentStatus?.Healthy || NextAllocation) return false;
+  return (
+    TaskStates?.[task]?.Events?.some(({ Type, ExitCode }) => Type === 'Terminated' && ExitCode !== 0) === true
+  );
+}
+
 /** Returns a job whose validation warns unless memory can be oversubscribed. A tenant's token can't read that setting. */
 export function oversubscriptionProbe(ID: string): Input<JobSpec> {
   const Resources = { MemoryMB: 128, MemoryMaxMB: noMemoryLimit };

@@ -15,7 +15,7 @@ import {
 import { allocIndex, findTaskGroup, isServerTerminal } from '../alloc.ts';
 import { isComposeJob } from '../healthcheck.ts';
 import { tasksOf } from '../job-parts.ts';
-import { groupLabel } from '../job-terms.ts';
+import { composeCommand, groupLabel } from '../job-terms.ts';
 import { declaredVolumes, type VolumeUse } from '../volume-use.ts';
 import { runsOnce } from './release.ts';
 
@@ -104,7 +104,7 @@ export function volumeWriterErrors(job: Job): string[] {
       first.set(key, other);
       if (other.group !== group && [mode, other.mode].includes(singleWriterMode))
         errors.push(
-          `${has} ${isComposeJob(job) ? 'services' : 'groups'} ${JSON.stringify(other.group.Name)} and ${JSON.stringify(group.Name)} both write to it: mount it read-only in one, ${fix}`,
+          `${has} ${isComposeJob(job) ? 'services' : 'groups'} ${JSON.stringify(other.group.Name)} and ${JSON.stringify(group.Name)} both write to it: mount it read-only in one, ${isComposeJob(job) ? `or, if that is safe, release both with "${composeCommand(job, `up ${other.group.Name} ${group.Name}`)}"` : fix}`,
         );
     }
   return errors;

@@ -3,7 +3,15 @@
 
 import { type Job, Job_Plan, type PlanAnnotations, zeroTime } from '@serai/api';
 import { AppError, runCooperatively } from '#base';
-import { annotateDiff, diffInSlices, formatWarnings, jobSpecChanged, skippedGroups } from '#model';
+import {
+  annotateDiff,
+  diffInSlices,
+  formatWarnings,
+  isProjectJob,
+  jobSpecChanged,
+  serviceChanges,
+  skippedGroups,
+} from '#model';
 import { acceptPlan, type EvalOutcome, overlayState, processEval, type StateView } from '#scheduler';
 import type { StateSnapshot } from '#state';
 import { admitSpecification } from '../admission/admission.ts';
@@ -74,6 +82,7 @@ async function plan(
     JobModifyIndex: existing?.JobModifyIndex ?? 0,
     CreatedEvals: outcome.created.length > 0 ? outcome.created : null,
     Diff: diff,
+    ...(isProjectJob(existing) && { ServiceChanges: Object.fromEntries(serviceChanges(existing, planned)) }),
     NextPeriodicLaunch: nextPeriodicLaunch(context, planned),
     Warnings: formatWarnings(warnings),
     Index: snapshot.index,

@@ -17,7 +17,7 @@ import {
   withSelection,
   withStops,
 } from '#model';
-import type { StateReader } from '#state';
+import { currentRelease, findProject, type StateReader } from '#state';
 import type { ProjectName } from './context.ts';
 import { checkJobAdmission, storeVersion } from './job-steps.ts';
 import { type Change, checkNotPaused, projectJob, rolloutKind } from './rollout.ts';
@@ -81,14 +81,15 @@ function groupsAffectedByAction(state: StateReader, job: Job, args: ControlArgs)
   const named = Services.map((service) => controllableGroupName(job, service, args));
   const selected = Action === 'start' ? withDependencies(job, named) : new Set(named);
   const live = state.activeAllocsIncludingPurged(job.Namespace, job.ID).filter((alloc) => !isTerminal(alloc));
+  // A service with a profile starts only if it is named.
+  const optional = currentRelease(findProject(state, job.Namespace, job.ID))?.Inputs.Optional;
   return (job.TaskGroups ?? []).filter((group) => {
     if (named.length > 0 && !selected.has(group.Name)) return false;
+    const isLive = live.some((alloc) => alloc.TaskGroup === group.Name);
+    if (Action !== 'stop' && named.length === 0 && !isLive && optional?.includes(group.Name)) return false;
     if (Action === 'stop') return group.Count > 0 || (isScheduledGroup(group) && !isStoppedGroup(group));
     if (group.Count === 0) return isStoppedGroup(group);
-    return (
-      runsAgain(group, args) &&
-      (Action === 'restart' || !live.some((alloc) => alloc.TaskGroup === group.Name))
-    );
+    return runsAgain(group, args) && (Action === 'restart' || !isLive);
   });
 }
 

@@ -10,20 +10,24 @@ import {
   make,
   Project_Down,
 } from '@serai/api';
-import { AppError, poll, retry } from '#base';
+import { AppError, must, poll, retry } from '#base';
 import {
+  crashedDuringDeployment,
   isProjectJob,
   isProjectVolume,
   isPurgedIfUnwritten,
   isPurgedVolume,
+  isServerTerminal,
   projectVariablePath,
   pushedNameOf,
+  runningMigration,
   serviceNames,
   whyVolumeOutlastsDown,
 } from '#model';
 import { hasReason } from '#rpc';
 import {
   activeRelocation,
+  blockerOf,
   deleteJob,
   deleteVariable,
   findProject,
@@ -32,10 +36,12 @@ import {
   type StateReader,
   type Tx,
   unnameImage,
+  updateOperation,
 } from '#state';
 import { callNode } from '../cluster/to-node.ts';
 import type { Reply } from '../core/endpoint.ts';
 import type { OperationKind, OperationRun } from '../operations/kind.ts';
+import { preemptOperation } from '../operations/start.ts';
 import type { ProjectContext, ProjectName } from './context.ts';
 import { awaitStopped, projectStopTimeoutMs, untilJob } from './job-steps.ts';
 import { awaitMigration } from './migrations.ts';
@@ -133,6 +139,19 @@ async function deleteVolumes(run: Run): Promise<void> {
   }
 
   await awaitVolumesUnlisted(run, (name) => isPurgedVolume(name, own));
+}
+
+/** Cancels a rollout ahead of a shutdown if one of its instances has crashed, unless that would interrupt a migration. */
+export function endFailingRelease(tx: Tx, { Namespace, ID }: ProjectName, downId: string): void {
+  const down = must(tx.get('operations', downId), 'operation');
+  const ahead = blockerOf(tx, down);
+  const allocs = tx.allocsByJob(Namespace, ID).filter((alloc) => !isServerTerminal(alloc));
+  const isFailing = allocs.some((alloc) =>
+    Object.keys(alloc.TaskStates ?? {}).some((task) => crashedDuringDeployment(alloc, task)),
+  );
+  if (ahead?.Kind !== 'project-release' || !isFailing || runningMigration(allocs) !== undefined) return;
+  preemptOperation(tx, ahead, down);
+  updateOperation(tx, ahead.ID, { IsUndoCanceled: true });
 }
 
 /** Whether the step that deletes volumes would try to delete any. */

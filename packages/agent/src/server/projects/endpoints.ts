@@ -50,7 +50,7 @@ import { withConcealedRoutes } from './conceal.ts';
 import { onProject, type ProjectContext, type ProjectName } from './context.ts';
 import { controlActions, controlKind } from './control.ts';
 import { admitConvertedFiles } from './converted-files.ts';
-import { deletesVolumes, downKind } from './down.ts';
+import { deletesVolumes, downKind, endFailingRelease } from './down.ts';
 import { editNames } from './env-edit.ts';
 import { currentObservations } from './observations.ts';
 import { pullImages } from './pull.ts';
@@ -61,7 +61,7 @@ import { runService } from './run.ts';
 import { scaleKind } from './scale.ts';
 import { projectStub, projectView, type StatusInputs } from './view.ts';
 
-/** Maximum size in bytes of the commit, profiles and variable names that a release records. More is rejected. */
+/** Maximum size in bytes of the commit and the names of files and variables that a release records. More is rejected. */
 const maxReleaseNoteBytes = 16 * 1024;
 /** Maximum size in bytes of a release's options without its source. More is rejected. */
 const maxReleaseOptionBytes = 128 * 1024;
@@ -165,11 +165,11 @@ async function startRelease(
   checkClusterComposeDefaults(context.store.snapshot().schedulerConfig());
   const admitted = await admitConvertedFiles(context, request, guard);
 
-  const recorded = JSON.stringify([Options.Commit, Options.Profiles, Options.Variables]);
+  const recorded = JSON.stringify([Options.Commit, Options.Files, Options.OptionalGroups, Options.Variables]);
   if (Buffer.byteLength(recorded) > maxReleaseNoteBytes)
     throw new AppError(
       'invalid',
-      `its commit, profiles and variable names exceed ${maxReleaseNoteBytes} bytes`,
+      `its commit and the names of its files and variables exceed ${maxReleaseNoteBytes} bytes`,
     );
   const { Source = '', Interpolated, Values, ClusterValues, Spans: _, ...settings } = Options;
   if (Buffer.byteLength(JSON.stringify(settings)) > maxReleaseOptionBytes)
@@ -267,7 +267,9 @@ async function startDown(
     guard.require(HostVolume_Delete.access.capability);
 
   const operation = { kind: downKind, args: { ...args, ...options }, steps, by: guard.caller };
-  return await commitOperation(context, (tx, stamp) =>
-    startOperation(tx, { ...onProject(tx, args, what), ...operation }, stamp),
-  );
+  return await commitOperation(context, (tx, stamp) => {
+    const started = startOperation(tx, { ...onProject(tx, args, what), ...operation }, stamp);
+    endFailingRelease(tx, args, started.ID);
+    return started;
+  });
 }

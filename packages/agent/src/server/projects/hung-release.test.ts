@@ -72,6 +72,17 @@ test('a migration that has missed its deadline runs on only until the next comma
   assert.match(await project.ends(cluster.call(Project_Down, { JobID })), /Interrupting the migration/);
 });
 
+test('a shutdown does not wait for a release whose service is crashing', async (t) => {
+  const { cluster, project } = await start(t);
+  await project.release('one');
+  must(cluster.nodes[0], 'node').outcome = () => ({ status: 'running', event: 'Terminated', exitCode: 1 });
+  const started = project.submit(mockProjectJob('two'));
+  await cluster.advance(5_000, 500);
+  await project.ends(cluster.call(Project_Down, { JobID }));
+  assert.match(await project.ends(started, 'canceled'), /gave way to/);
+  assert.equal(cluster.job(JobID).Stop, true);
+});
+
 test('a fix need not wait for a rollback that hangs', async (t) => {
   const { cluster, project } = await start(t);
   await project.release('one');

@@ -170,10 +170,12 @@ test('a release does not undo a setting that was made after its conversion', asy
   const { project } = await start(t);
   await project.release('one');
   const { Basis } = await project.get();
-  await project.release('two', 'a', { Basis, Profiles: ['mail'] });
+  const two = mockProjectJob('two');
+  const Meta = { ...two.Meta, compose_ingress: 'false' };
+  await project.ends(project.submit({ ...two, Meta }, 'a', { Basis }));
   assert.match(
     await project.ends(project.submit(mockProjectJob('three'), 'a', { Basis }), 'failed'),
-    /has set the profiles/,
+    /has set the setting "ingress"/,
   );
 });
 
@@ -261,7 +263,7 @@ test("a failed release names instances and releases, and its deployment keeps No
   const { cluster, project } = await start(t);
   assert.match(await project.release('bad'), /unhealthy instances.* - no earlier release to go back to$/);
   await project.release('one');
-  assert.match(await project.release('bad'), /unhealthy instances.* - rolling back to release 2$/);
+  assert.match(await project.release('bad'), /unhealthy instances.*caused a rollback to release 2$/);
   const statuses = [...cluster.state.list('deployments')].map(({ StatusDescription }) => StatusDescription);
   assert.ok(statuses.some((text) => text.endsWith(' - rolling back to job version 1')));
 });

@@ -148,8 +148,10 @@ function planRelease(
   );
   const Fixed = Options.FixedVariables ?? earlier?.Fixed;
   const Values = givenValues(earlier?.Values ?? [], options, values);
+  const sourceFiles = Options.Files ?? earlier?.Files;
   const Inputs = {
-    Profiles: Options.Profiles ?? [],
+    ...(sourceFiles && { Files: sourceFiles }),
+    Optional: Options.OptionalGroups ?? [],
     Variables: Options.Variables ?? [],
     ...(Fixed?.length ? { Fixed } : {}),
     ...(Values.length > 0 && { Values }),
@@ -223,14 +225,10 @@ function pulledGroups(
 /** The settings in a job's metadata that later conversions keep. */
 const keptSettings = ['volumes', 'ingress', 'build', 'swarm', 'port_host'];
 
-/**
- * Returns the settings, profiles and data locations that a conversion inherits, by description, to detect concurrent
- * changes.
- */
-export function basisOf(job: Job, profiles: readonly string[] | null | undefined): Map<string, string> {
+/** Returns the settings and data locations that a conversion inherits, by description, to detect concurrent changes. */
+export function basisOf(job: Job): Map<string, string> {
   return new Map([
     ...keptSettings.map((name) => [`the setting "${name}"`, job.Meta?.[`compose_${name}`] ?? ''] as const),
-    ['the profiles', (profiles ?? []).toSorted().join()],
     ...projectMounts(job).map(
       ({ Service, Target, Source, Host }) =>
         [`the data in ${Target} of ${Service}`, `${Host}:${Source}`] as const,
@@ -249,8 +247,8 @@ function checkDraftIsCurrent(
   const lost = lostVariablesError(Options.UnsetVariables ?? [], inputs?.Variables ?? [], 'in .env');
   if (lost) throw new AppError('invalid', lost);
 
-  const next = basisOf(given, Options.Profiles);
-  for (const [what, value] of basisOf(current, inputs?.Profiles))
+  const next = basisOf(given);
+  for (const [what, value] of basisOf(current))
     if (value !== Options.Basis?.[what] && value !== (next.get(what) ?? value))
       throw new AppError(
         'conflict',

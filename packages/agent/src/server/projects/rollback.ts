@@ -154,7 +154,15 @@ function planRollback(state: StateReader, run: Rollout<RollbackArgs>): Change {
       ? undefined
       : findTaskGroup(started, group.Name)?.Count,
   );
-  const scaled = withStops(counted, ({ Name }) => isStoppedGroup(findTaskGroup(current, Name)));
+  // The rollback itself may have stopped the project.
+  const before = state.jobVersion(args.Namespace, args.ID, run.stored().Data.From ?? -1) ?? current;
+  const unselected = (target.release.Inputs.Optional ?? []).filter(
+    (name) => findTaskGroup(counted, name)?.Count && (before.Stop || !findTaskGroup(before, name)),
+  );
+  const scaled = withStops(
+    counted,
+    ({ Name }) => unselected.includes(Name) || isStoppedGroup(findTaskGroup(current, Name)),
+  );
 
   const job = run.stored().Starter
     ? admitRollback(state, run, scaled, current)
@@ -164,6 +172,10 @@ function planRollback(state: StateReader, run: Rollout<RollbackArgs>): Change {
     notes: [
       ...(target.isCurrent ? [] : lastChangeNotes(state, args)),
       `Rolling back to release ${target.release.Number}`,
+      ...unselected.map(
+        (name) =>
+          `${name}: belongs to a profile, so it stays stopped until "${composeCommand(args, `start ${name}`)}"`,
+      ),
       ...leftVolumeWarnings(current, job),
       ...keptValueNotes(state, target.job, values),
     ],

@@ -176,7 +176,7 @@ test('a stopped project stays stopped after a failure, and its rollback does not
   project.holdsMigrations = true;
   assert.match(await project.ends(cluster.call(Project_Rollback, { JobID })), /Release 3 was already undone/);
   assert.equal(await project.running(), 'one:a');
-  assert.match(await project.release('bad'), /rolling back to release 4$/);
+  assert.match(await project.release('bad'), /caused a rollback to release 4$/);
 });
 
 test('a canceled release ends only when its migration has exited', async (t) => {

@@ -2,7 +2,6 @@
 // Presents a project as its owner thinks of it.
 
 import {
-  type Allocation,
   type IngressRoute,
   type Job,
   type Project,
@@ -15,6 +14,7 @@ import {
   type TaskGroup,
 } from '@serai/api';
 import {
+  crashedDuringDeployment,
   hasFinished,
   isScheduledGroup,
   isServerTerminal,
@@ -86,14 +86,6 @@ export function projectStub(
     Services,
     Release: project.Current,
   };
-}
-
-function crashedDuringDeployment(alloc: Allocation, task: string): boolean {
-  const { DeploymentID, DeploymentStatus, NextAllocation, TaskStates } = alloc;
-  if (!DeploymentID || DeploymentStatus?.Healthy || NextAllocation) return false;
-  return (
-    TaskStates?.[task]?.Events?.some(({ Type, ExitCode }) => Type === 'Terminated' && ExitCode !== 0) === true
-  );
 }
 
 function serviceView(report: ServiceReport, observed: Observations): ProjectService {
@@ -184,11 +176,11 @@ export function projectView(state: StateReader, project: ProjectRow, viewInputs:
     RestartsByDefault: project.RestartsByDefault === true,
     VariablePath: projectVariablePath(job.ID),
     ...environmentOf(job, project, viewInputs),
-    Profiles: inputs?.Profiles ?? null,
+    ...(inputs?.Files && { Files: inputs.Files }),
     Variables: inputs?.Variables ?? [],
     PathSources: inputs?.PathSources ?? {},
     NewImages: project.NewImages?.map(({ Index: _, ...image }) => image) ?? [],
-    Basis: Object.fromEntries(basisOf(job, inputs?.Profiles)),
+    Basis: Object.fromEntries(basisOf(job)),
   };
 }
 

@@ -1,15 +1,24 @@
 // SPDX-License-Identifier: MPL-2.0
 // The rows of Compose projects. A release's job and values are in a job version and in the project's variable.
 
-import type { Job, PinnedImage, ProjectPlace, ProjectRelease, ReleaseOptions, ValueSpan } from '@serai/api';
+import type {
+  Job,
+  PinnedImage,
+  ProjectFiles,
+  ProjectPlace,
+  ProjectRelease,
+  ReleaseOptions,
+  ValueSpan,
+} from '@serai/api';
 
 /** Stored keys of a project's variable, by name. */
 export type ItemKeys = readonly (readonly [name: string, key: string])[];
 
 /** What the next `compose up` needs to know about the files of a release. A rollback restores it. */
 export interface ReleaseInputs {
-  /** Null if they are unknown. */
-  readonly Profiles: readonly string[] | null;
+  readonly Files?: ProjectFiles;
+  /** The groups that belong to a profile. Absent if that is unknown. */
+  readonly Optional?: readonly string[];
   /** The interpolated variables that have a value. */
   readonly Variables: readonly string[];
   /** The stored keys of the variables and env files that this and earlier releases were given. */

@@ -127,19 +127,6 @@ export const serviceAdvice: readonly Advice[] = [
       await app.runs('zoned', 1);
     },
   },
-  {
-    file: 'compose/convert/convert.ts',
-    says: 'to select none, pass -profile=',
-    provoke: async (app) => {
-      await app.write({ web: {}, tool }).compose('up -profile tools');
-      return await app.compose('up -verbose');
-    },
-    follow: async (app) => {
-      await app.runs('tool', 1);
-      await app.compose('up -profile=');
-      await app.runs('tool', 0);
-    },
-  },
 ];
 
 /** The address of the test's registry. */

@@ -33,10 +33,6 @@ export const changes: readonly { readonly pattern: RegExp; readonly reason: stri
     pattern: /^(var put hyphen key=-: exits with 1|= var get .* hyphen: exits with 1)/,
     reason: 'Without input, the command stored a hyphen over the secret.',
   },
-  {
-    pattern: /^acl binding-rule (create|update -no-merge) .*: exits with 1, not 0: Without -selector/,
-    reason: 'A script needs -yes to admit every account of a provider.',
-  },
   { pattern: /^top -wide: exits with 1/, reason: 'Memory limits are always shown.' },
   {
     pattern:

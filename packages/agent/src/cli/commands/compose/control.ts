@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
 // `serai compose stop`, `start`, `restart`, `rm` and `kill`.
 
-import { routes } from '@serai/api';
+import { type Job, routes } from '@serai/api';
 import { AppError, UsageError } from '#base';
-import { findComposeJob, groupOfService, requireComposeJob } from '#compose';
+import { findComposeJob, groupOfService, requireComposeJob, servicesOfProfiles } from '#compose';
 import { type CommandContext, defineCommand } from '../../command.ts';
 import { suggested } from '../../compose-line.ts';
 import { type Api, connect } from '../../connection/api.ts';
+import type { Flags } from '../../flags.ts';
 import { warnAboutChangedMounts } from './changed-mounts.ts';
 import { awaitProject } from './follow.ts';
 import { wantedAllocs } from './instances.ts';
@@ -14,7 +15,9 @@ import {
   checkStopTimeout,
   composeGlobalFlags,
   composeSession,
+  hasComposeFile,
   ignoredSwitch,
+  readWithProfiles,
   selectedComposeJob,
   selectedComposeNames,
   timeoutFlags,
@@ -42,6 +45,16 @@ export async function controlServices(
   return code;
 }
 
+/** With `-project-name`, a command needs no file, not even a readable .env. */
+async function profileServices(
+  context: CommandContext,
+  flags: Flags<'env-file' | 'file' | 'profile'>,
+  job: Job,
+): Promise<string[]> {
+  const readsFiles = flags.has('profile') || (await hasComposeFile(context, flags).catch(() => false));
+  return readsFiles ? servicesOfProfiles(await readWithProfiles(context, flags), job) : [];
+}
+
 const controlCommand = (verb: keyof typeof results, help: string) =>
   defineCommand({
     usage: `compose ${verb} [options] [<service>...]`,
@@ -64,7 +77,9 @@ const controlCommand = (verb: keyof typeof results, help: string) =>
       const job = await (verb === 'stop' ? findComposeJob : requireComposeJob)(session, id);
       if (job && verb !== 'stop') await warnAboutChangedMounts(context, flags, { job, services });
       const waitSeconds = flags.int('wait-timeout');
-      if (job) return await controlServices(context, api, { id, verb, services, waitSeconds });
+      const byProfiles = job && verb !== 'stop' && services.length === 0;
+      const selected = byProfiles ? await profileServices(context, flags, job) : services;
+      if (job) return await controlServices(context, api, { id, verb, services: selected, waitSeconds });
       session.step(`There is no project "${id}" in namespace "${session.namespace}"`);
       return 0;
     },

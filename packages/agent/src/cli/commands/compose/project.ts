@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 // Flags and loading of a Compose project, shared by `serai compose` and `import compose`.
 
+import { statSync } from 'node:fs';
 import { realpath } from 'node:fs/promises';
-import { basename, dirname, isAbsolute, resolve } from 'node:path';
+import { basename, dirname, isAbsolute, relative, resolve, sep } from 'node:path';
 import type { Job } from '@serai/api';
 import { AppError, UsageError } from '#base';
 import {
@@ -111,11 +112,11 @@ export async function checkStopTimeout(
     );
 }
 
-/** A flag of Docker Compose that asks for what always happens. */
+/** The flag that accepts the removal of services. */
 export const removeOrphansFlag = {
   'remove-orphans': {
     kind: 'bool',
-    help: 'As in Docker Compose. Services that the files no longer have stop anyway, unless "up" names services.',
+    help: 'Remove the services that the files no longer have. "down" always stops them.',
   },
 } satisfies FlagSpecs;
 
@@ -153,21 +154,27 @@ const projectDirectory = (cwd: string, flags: Flags<never>): string | undefined 
     ? resolve(cwd, flags.text('project-directory'))
     : undefined;
 
-/** Reads the Compose project in `paths`, or without any the one in the working directory. */
+/** Returns a path as every checkout has it. Of one outside the project's directory, that is only its name. */
+function pathInProject(directory: string, path: string): string {
+  const inside = relative(directory, path);
+  return inside.split(sep)[0] === '..' || isAbsolute(inside) ? basename(path) : inside.replaceAll(sep, '/');
+}
+
+/** Reads the Compose project in the `given` files, or without any the one in the working directory. */
 export async function readComposeProject(
   context: Pick<CommandContext, 'cwd' | 'env' | 'readInput'>,
   flags: Flags<'env-file'>,
-  paths: readonly string[],
+  given: readonly string[],
 ): Promise<ComposeProject> {
   const cwd = await logicalCwd(context);
   const envFiles = composeEnvFiles(cwd, flags.list('env-file'), context.env);
-  const given = flags.declares('project-name') ? flags.text('project-name') : '';
-  const env = given ? { ...context.env, COMPOSE_PROJECT_NAME: given } : context.env;
+  const name = flags.declares('project-name') ? flags.text('project-name') : '';
+  const env = name ? { ...context.env, COMPOSE_PROJECT_NAME: name } : context.env;
   const base = projectDirectory(cwd, flags);
   // Without -f, Compose reads the .env of the working directory first, and it overrides that of the project.
-  const outer = paths.length > 0 ? env : readProjectEnv(base ?? cwd, envFiles, env);
-  const found = paths.length > 0 ? [] : findComposeFiles(base ?? cwd, outer);
-  const names = [...paths, ...found.map((name) => (base ? resolve(base, name) : name))];
+  const outer = given.length > 0 ? env : readProjectEnv(base ?? cwd, envFiles, env);
+  const found = given.length > 0 ? [] : findComposeFiles(base ?? cwd, outer);
+  const names = [...given, ...found.map((name) => (base ? resolve(base, name) : name))];
   if (names.length === 0)
     throw new AppError(
       'not-found',
@@ -188,7 +195,12 @@ export async function readComposeProject(
   const variables = readProjectEnv(directory, envFiles, outer);
   const files = projectFiles(directory, variables);
   const envPaths = envFiles ?? defaultEnvPaths(directory, outer);
-  return { ...first, overrides, variables, envPaths, files, directoryName: basename(directory) };
+  const isFile = (path: string): boolean => statSync(path, { throwIfNoEntry: false })?.isFile() === true;
+  const paths = {
+    Compose: names.map((each) => (each === '-' ? each : pathInProject(directory, resolve(cwd, each)))),
+    Env: (envFiles ?? envPaths.filter(isFile)).map((path) => pathInProject(directory, path)),
+  };
+  return { ...first, overrides, variables, envPaths, paths, files, directoryName: basename(directory) };
 }
 
 /** Reads the Compose project that `-file` selects, with the profiles of `-profile`. */

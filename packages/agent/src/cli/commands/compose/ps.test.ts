@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AllocMetric, make, routes, ServiceCheckState, TaskEvent, TaskState } from '@serai/api';
 import { mockAlloc, mockJob, mockTask, mockTaskGroup } from '#testing';
-import { currentAllocs, unplacedServices, whyUnplaced } from './ps.ts';
+import { currentAllocs, isOutgoing, unplacedServices, whyUnplaced } from './ps.ts';
 import { exitCodeOf, readInstances } from './ps-instances.ts';
 
 test('services that wait for a node are listed, unless their job is stopped', () => {
@@ -82,4 +82,17 @@ test('healthy instances take one request for each node and version, and an unrea
     [...healthy.map(() => 'healthy'), 'unhealthy', 'unknown'],
   );
   assert.deepEqual(requests, ['allocation', 'checks', 'checks', 'checks']);
+});
+
+test('an instance is outgoing while its replacement runs beside it, or while it is being stopped', () => {
+  const alloc = (CreateIndex: number, DesiredStatus = 'run') => ({
+    Name: 'shop.web[0]',
+    ClientStatus: 'running',
+    NextAllocation: '',
+    DesiredStatus,
+    CreateIndex,
+  });
+  const marks = (...allocs: ReturnType<typeof alloc>[]) => allocs.map((each) => isOutgoing(each, allocs));
+  assert.deepEqual(marks(alloc(1), alloc(2)), [true, false]);
+  assert.deepEqual(marks(alloc(1), alloc(2, 'stop')), [false, true]);
 });

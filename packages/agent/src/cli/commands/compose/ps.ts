@@ -89,14 +89,8 @@ export const command = defineCommand({
     const services = await serviceStatuses(api, id);
     const value = instances.map((instance) => withStatus(instance, services));
     if (await printData(context, flags, { value })) return 0;
-    const rows = instances.map(({ Service, Allocation, Node, State, ExitCode, Health, Restarts, Ports }) => [
-      Service,
-      shortId(Allocation) || '-',
-      Node || '-',
-      Health === '' && ExitCode === undefined ? State : `${State} (${ExitCode ?? Health})`,
-      String(Restarts),
-      Ports.join(', ') || '-',
-    ]);
+    const outgoing = new Set(current.filter((alloc) => isOutgoing(alloc, current)).map(({ ID }) => ID));
+    const rows = instances.map((instance) => tableRow(instance, outgoing.has(instance.Allocation)));
     const header = ['Service', 'Allocation', 'Node', 'State', 'Restarts', 'Ports'];
     context.ui.output(rows.length === 0 ? 'No services are running' : formatList([header, ...rows]));
 
@@ -113,6 +107,19 @@ export const command = defineCommand({
     return 0;
   },
 });
+
+function tableRow(instance: ServiceInstance, isLeaving: boolean): string[] {
+  const { Service, Allocation, Node, State, ExitCode, Health, Restarts, Ports } = instance;
+  const details = [ExitCode ?? Health, isLeaving ? 'outgoing' : ''].filter((each) => each !== '').join(', ');
+  return [
+    Service,
+    shortId(Allocation) || '-',
+    Node || '-',
+    details === '' ? State : `${State} (${details})`,
+    String(Restarts),
+    Ports.join(', ') || '-',
+  ];
+}
 
 async function serviceStatuses({ client }: Api, id: string): Promise<readonly ProjectService[]> {
   const project = await unlessStatus([403, 404], client.value(routes.project.get, { params: { id } }));
@@ -148,6 +155,15 @@ export function currentAllocs<T extends Listed>(allocs: readonly T[]): T[] {
     !wanted.some(({ Name, CreateIndex }) => Name === alloc.Name && CreateIndex > alloc.CreateIndex);
   return allocs.filter((alloc) => alloc.ClientStatus === 'running' || isLatest(alloc));
 }
+
+/** Whether an allocation still runs, although it is being stopped or a newer one is to take its place. */
+export const isOutgoing = (alloc: Listed, current: readonly Listed[]): boolean =>
+  alloc.ClientStatus === 'running' &&
+  (alloc.DesiredStatus !== 'run' ||
+    current.some(
+      ({ Name, CreateIndex, DesiredStatus }) =>
+        Name === alloc.Name && CreateIndex > alloc.CreateIndex && DesiredStatus === 'run',
+    ));
 
 /** Returns why a group has no allocation: no node suits it, its deployment has failed, or it waits for other groups. */
 export function whyUnplaced(

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import { isOperationOpen } from '@serai/api';
-import { runProgram, UsageError } from '#base';
+import { UsageError } from '#base';
 import {
   type ComposeProject,
   composeAddresses,
@@ -9,7 +9,9 @@ import {
   composeUp,
   type Finding,
   findComposeJob,
+  gitCommitOf,
   previewRelease,
+  type ReleaseLoss,
   selectServices,
   shownFindings,
   type UpRequest,
@@ -49,7 +51,11 @@ Runs or updates the Compose project in the working directory as a job, with one 
 pushes the images and mounted files, replaces the services that have changed, waits until they are healthy, and prints
 the project's URLs. If the release fails, the previous one is restored. -verbose shows all notes.
 
-With services, it releases only those and what they depend on, and leaves the others as they are.
+With services, it releases only those and what they depend on, and leaves the others as they are. So it does
+with the services of profiles that are not selected.
+
+It asks before it removes a service, leaves data behind, or releases other files than last time. In a script, that
+needs -remove-orphans or -yes.
 
 The servers carry out the release, so it continues if this command ends. It waits for any other change of the project.
 
@@ -61,10 +67,6 @@ an option that no node allows. It also exits with 2, after the release, if no in
   flags: {
     ...composeGlobalFlags,
     ...composeConversionFlags,
-    profile: {
-      ...composeConversionFlags.profile,
-      help: 'Include the services of this profile; * for all, or empty for none. Default: as before.',
-    },
     ingress: {
       kind: 'bool',
       help: 'Convert Traefik labels to ingress tags. Default: as before; true for a new project.',
@@ -111,7 +113,11 @@ an option that no node allows. It also exits with 2, after the release, if no in
     },
     'quiet-pull': ignoredSwitch,
     'quiet-build': ignoredSwitch,
-    yes: { ...ignoredSwitch, alias: 'y' },
+    yes: {
+      kind: 'bool',
+      alias: 'y',
+      help: 'Accept that the release removes services, leaves data behind, or comes from other files than the last.',
+    },
     ...timeoutFlags,
     ...removeOrphansFlag,
     ...verboseFlag,
@@ -149,7 +155,10 @@ async function releaseOrPreview(
   );
   const source = { ...files, names: composeNames(files) };
   const id = source.names.job;
-  const session = upSession(api, context, { id, verbose: flags.bool('verbose') });
+  const session: UpSession = {
+    ...upSession(api, context, { id, verbose: flags.bool('verbose') }),
+    confirm: (losses) => confirmLosses(context, flags, losses),
+  };
   await checkStopTimeout(session, flags, { id, services: named });
   const job = flags.has('scale') ? await findComposeJob(session, id) : undefined;
   await confirmUnnamedLoss(
@@ -165,6 +174,7 @@ async function releaseOrPreview(
     ...(await upRequest(context, flags, source)),
     selection: services ? { services, keeps: flags.bool('remove-orphans') ? 'declared' : 'all' } : undefined,
     recreated: flags.bool('force-recreate') ? named : undefined,
+    files: source.paths,
   };
   if (!flags.bool('dry-run'))
     return await release(context, api, {
@@ -181,6 +191,21 @@ async function releaseOrPreview(
   session.step([`Dry run of "${id}": nothing was changed`, ...lines].join('\n    '));
   for (const line of unplacedLines(unplaced)) context.ui.error(line);
   return Object.keys(unplaced).length > 0 ? monitorExit.placementFailure : monitorExit.ok;
+}
+
+async function confirmLosses(
+  context: CommandContext,
+  flags: FlagsOf<typeof command>,
+  losses: readonly ReleaseLoss[],
+): Promise<void> {
+  if (losses.length === 0) return;
+  const needsYes = losses.some(({ flag }) => flag === '-yes');
+  const flag = needsYes ? '-yes' : '-remove-orphans';
+  const isAccepted = flags.bool('yes') || (!needsYes && flags.bool('remove-orphans'));
+  const lines = losses.map(({ text }) => text);
+  if (flags.bool('dry-run') && !isAccepted)
+    lines.push(`A script would be refused this release without ${flag}.`);
+  await confirmUnnamedLoss(context, lines, isAccepted || flags.bool('dry-run'), flag);
 }
 
 /** Returns what the flags of `compose up` ask for. Those that another command lacks have their defaults. */
@@ -204,7 +229,7 @@ export async function upRequest(
     noBuild: flags.bool('no-build'),
     migrate: flags.bool('migrate'),
     pull: flags.bool('pull'),
-    commit: await gitCommitOf(source.files?.absolute('.') ?? context.cwd, context),
+    commit: await gitCommitOf({ cwd: source.files?.absolute('.') ?? context.cwd, env: context.env }),
     sharesData: flags.bool('share-data'),
     allowEgress: flags.bool('open-internal-networks'),
   };
@@ -259,16 +284,6 @@ export async function release(
   return (await awaitProject(context, api, { ...change, onSuccess })) || whenDone;
 }
 
-/** Milliseconds that Git has to name the project's commit. Then the release records none. */
-const gitTimeoutMs = 5_000;
-
-async function gitCommitOf(cwd: string, { env }: CommandContext): Promise<string> {
-  const describe = ['describe', '--always', '--dirty', '--abbrev=40', '--exclude=*'];
-  const args = ['-c', 'core.fsmonitor=false', ...describe];
-  const result = await runProgram('git', args, { cwd, env, timeoutMs: gitTimeoutMs }).catch(() => undefined);
-  return result?.exitCode === 0 ? result.stdout.trim() : '';
-}
-
 /** Returns the session in which a project is built and released. */
 export function upSession(
   api: Api,
@@ -281,6 +296,9 @@ export function upSession(
     configDirectory: contextDirectory(context.env),
     report: (findings: readonly Finding[]) => {
       for (const { text } of shownFindings(findings, { verbose })) session.note(text);
+    },
+    confirm: async (losses) => {
+      for (const { text } of losses) session.warn(text);
     },
     buildOutput: (chunk) => void context.ui.writeError(chunk).catch(() => {}),
     pushing: (name, push) => withPushProgress(context, name, push),

@@ -17,11 +17,11 @@ export const surgeRule: AdmissionRule = {
     const added = groupsMissingFrom(before, job);
     if (added.length === 0) return {};
     const addsSurge = added.some((group) => groupSurge(group) > 0);
-    // A release keeps a removed group until it has succeeded, unless another needs its port or volume.
+    // A release keeps a removed group until it has succeeded. Groups with one port or volume must never run side by side.
     const isRelease = job.TaskGroups?.some(hasReleaseStep);
     return {
       warnings: removed
-        .filter((group) => !isRelease || added.some((other) => excludeEachOther(group, other)))
+        .filter((group) => !isRelease && !added.some((other) => excludeEachOther(group, other)))
         .filter((group) => addsSurge || groupSurge(group) > 0)
         .map(
           ({ Name }) =>

@@ -48,7 +48,7 @@ export function releaseFailure(project: ProjectRow | undefined, deployment: Depl
   const { cause, restored } = failureOf(deployment);
   const successful = project?.Releases.findLast(isSuccessfulRelease);
   return restored !== undefined && successful
-    ? `${cause} - rolling back to release ${successful.Number}`
+    ? `${cause}, which caused a rollback to release ${successful.Number}`
     : cause;
 }
 
@@ -153,13 +153,13 @@ function withVersion(state: StateReader, project: ProjectRow, job: Job): Project
 /** Returns the release inputs, such as `.env` names, that a job inherits if it is registered without `Project.Release`. */
 function inputsOf(project: ProjectRow): ReleaseInputs {
   const { External: _, ...inputs } = currentRelease(project)?.Inputs ?? { Variables: [] };
-  return { ...inputs, Profiles: null };
+  return inputs;
 }
 
 /** Returns the names of the current release's variable items whose values are known to come from its files. */
 function namesInFiles(state: StateReader, project: ProjectRow): Set<string> {
   const release = currentRelease(project);
-  if (!release?.Inputs.Profiles) return new Set();
+  if (!release?.Inputs.External) return new Set();
   return new Set(bindingsOf(jobOfRelease(state, project, release)).keys()).difference(
     new Set(release.Inputs.External),
   );

@@ -8,27 +8,33 @@ import {
   runsOnce,
   type ScopeRequest,
   skippedGroups,
+  withoutReruns,
   withSkippedGroups,
 } from '#model';
 import type { StateReader } from '../../reader.ts';
 import { deploymentOfVersion } from '../deployment-row.ts';
 import { currentRelease, findProject } from './history.ts';
 
-/** Marks the groups that the version after `current` skips. One that starts a stopped project deploys them all. */
+/** Marks the groups that the version after `current` skips, and stops those that it must not rerun. One that starts a stopped project deploys them all. */
 export function withScope(
   state: StateReader,
   job: Job,
   request: ScopeRequest,
   current = state.job(job.Namespace, job.ID),
 ): Job {
-  if (!current || current.Stop || job.Stop || !isProjectJob(job)) return job;
+  if (!current || job.Stop || !isProjectJob(job)) return job;
   const before = {
     current,
     stable: state.jobVersions(job.Namespace, job.ID).find(({ Stable, Stop }) => Stable && !Stop),
     deployment: deploymentOfVersion(state, current),
     allocs: state.allocsByJob(job.Namespace, job.ID),
   };
-  return withSkippedGroups({ ...job, CreateIndex: current.CreateIndex }, before, request);
+  if (current.Stop && request.kind !== 'rollback') return job;
+  const optional = currentRelease(findProject(state, job.Namespace, job.ID))?.Inputs.Optional;
+  const next = withoutReruns(job, { ...before, optional }, request);
+  return current.Stop
+    ? next
+    : withSkippedGroups({ ...next, CreateIndex: current.CreateIndex }, before, request);
 }
 
 /** Marks the groups that a change without an operation skips, unless that leaves no deployment to make it stable. */

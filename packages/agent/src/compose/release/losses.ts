@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: MPL-2.0
+// What a release loses although its command doesn't name that: services, data, and the settings of other files. Pure.
+
+import { isDeepStrictEqual } from 'node:util';
+import type { Job, ProjectFiles } from '@serai/api';
+import {
+  isAnonymousVolume,
+  projectMounts,
+  serviceNames,
+  volumeBlocksOf,
+  withCreatedVolumes,
+  withImageVolumes,
+} from '#model';
+
+/** A loss that needs consent. */
+export interface ReleaseLoss {
+  readonly text: string;
+  /** The flag that accepts it. `-yes` accepts all. */
+  readonly flag: '-remove-orphans' | '-yes';
+}
+
+/** Returns the services that a release removes from a running project. */
+export function removedServices(previous: Job | undefined, next: Job): ReleaseLoss[] {
+  if (previous?.Stop) return [];
+  const kept = serviceNames(next);
+  return serviceNames(previous)
+    .filter((name) => !kept.includes(name))
+    .map((name) => ({
+      text: `${name}: is not in these files, so it would be removed. If they are another project's, give that its own "name"`,
+      flag: '-remove-orphans',
+    }));
+}
+
+/**
+ * Returns the data that no service of the next job mounts. That of a removed service goes with the removal, unless the
+ * release adds one too, which may be the same under a new name.
+ */
+export function dataLeftBehind(previous: Job | undefined, submitted: Job): ReleaseLoss[] {
+  if (!previous) return [];
+  const { Namespace, Release = null } = previous;
+  const next = withImageVolumes(withCreatedVolumes({ ...submitted, Namespace, Release }));
+  const mounted = new Set(projectMounts(next).map(({ Source }) => Source));
+  const before = new Set(serviceNames(previous));
+  const after = new Set(serviceNames(next));
+  const mayRename = !after.isSubsetOf(before);
+
+  return projectMounts(previous)
+    .filter(({ Kind, Source }) => Kind !== 'path' && !mounted.has(Source))
+    .map(({ Service, Target, Source }) => {
+      const isPerReplica = volumeBlocksOf(previous).some(
+        ([, each]) => each.PerAlloc && each.Source === Source,
+      );
+      const remedy = isAnonymousVolume(Source)
+        ? 'declare it as an external volume'
+        : after.has(Service)
+          ? 'mount it as before'
+          : 'give the service its old name';
+      return {
+        text: `${Service}: its data in ${Target} stays behind in the volume ${Source}${isPerReplica ? '[0]' : ''}. To use it again, ${remedy}`,
+        flag: after.has(Service) || mayRename ? '-yes' : '-remove-orphans',
+      };
+    });
+}
+
+/** Returns the files that a release records. One without any env file takes its values from the cluster, as they are. */
+export const filesToRecord = (recorded: ProjectFiles | undefined, given: ProjectFiles): ProjectFiles =>
+  given.Env?.length ? given : { ...given, Env: recorded?.Env ?? [] };
+
+/** Returns a loss for each kind of file of which a release has another set than the last one. */
+export function otherFiles(
+  recorded: ProjectFiles | undefined,
+  given: ProjectFiles | undefined,
+): ReleaseLoss[] {
+  if (!recorded || !given) return [];
+  const envFilesOf = ({ Env }: ProjectFiles): readonly string[] => (Env?.length ? Env : ['.env']);
+  const sets = [
+    { flag: '-f', before: recorded.Compose ?? [], now: given.Compose ?? [] },
+    { flag: '-env-file', before: envFilesOf(recorded), now: envFilesOf(filesToRecord(recorded, given)) },
+  ];
+  return sets
+    .filter(({ before, now }) => !isDeepStrictEqual(before, now))
+    .map(({ flag, before, now }) => ({
+      text: `This release comes from ${now.join(', ')}, but the last one came from ${before.join(', ')}. To use those, pass ${before.map((path) => `${flag} ${path}`).join(' ')}`,
+      flag: '-yes',
+    }));
+}

@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: MPL-2.0
+// Which services of a project a command selects if it names none. Pure.
+
+import type { Job } from '@serai/api';
+import { AppError } from '#base';
+import { findServiceGroup, runsOnce, serviceNames } from '#model';
+import { type ComposeProject, resolveCompose } from '../convert/convert.ts';
+import type { ServiceSelection, UpRequest } from './existing-project.ts';
+
+/** Selects the services of the chosen profiles, and those without one. Undefined if the job has none of another profile. */
+export function profileSelection(
+  source: ComposeProject,
+  { profiles }: Pick<UpRequest, 'profiles'>,
+  job: Job | undefined,
+): ServiceSelection | undefined {
+  if (!job) return undefined;
+  const { services, leftOut } = resolveCompose({ ...source, profiles, named: [] }).file;
+  const hasOthers = serviceNames(job).some((name) => leftOut.includes(name));
+  if (!hasOthers) return undefined;
+  if (Object.keys(services).length === 0)
+    throw new AppError('invalid', 'all services belong to profiles: select one with -profile');
+  return { services: Object.keys(services), keeps: 'declared' };
+}
+
+/** Returns the services of a job that `start` and `restart` name for the chosen profiles. Without any, they name none. */
+export function servicesOfProfiles(source: ComposeProject, job: Job): string[] {
+  if (!source.profiles?.length && !source.variables?.['COMPOSE_PROFILES']) return [];
+  const { services } = resolveCompose(source).file;
+  return serviceNames(job).filter(
+    (name) => Object.hasOwn(services, name) && !runsOnce(findServiceGroup(job, name)),
+  );
+}

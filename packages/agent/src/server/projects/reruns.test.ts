@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { type Job, Project_Control, Project_Down, Project_Rollback, type ReleaseOptions } from '@serai/api';
+import { must } from '#base';
+import { mockProjectJob, TestCluster, TestProject } from '#testing';
+
+const JobID = 'shop';
+/** Fake nodes complete the allocations of a group whose name starts with `migrate`. */
+const seed = 'migrate-seed';
+
+/** Returns the project with a service that exits by itself, and shares the secret of `web`. */
+function withSeed(code: string, seedCode = code): Job {
+  const job = mockProjectJob(code);
+  const web = must(mockProjectJob(seedCode).TaskGroups?.[0], 'group');
+  const Tasks = (web.Tasks ?? []).map((task) =>
+    task.Name === 'side' ? { ...task, Name: seed } : { ...task, Leader: true },
+  );
+  return { ...job, TaskGroups: [...(job.TaskGroups ?? []), { ...web, Name: seed, Tasks }] };
+}
+
+async function start(t: TestContext, OptionalGroups = [seed]) {
+  const cluster = await TestCluster.start(t);
+  const project = await new TestProject(cluster).addNode();
+  const release = (job: Job, value = 'a', options: ReleaseOptions = {}) =>
+    project.ends(project.submit(job, value, { OptionalGroups, ...options }));
+  await release(withSeed('one'));
+  const runs = async (): Promise<number> => {
+    await project.idle();
+    return cluster.state.allocsByJob('default', JobID).filter(({ TaskGroup }) => TaskGroup === seed).length;
+  };
+  const rollback = () => project.ends(cluster.call(Project_Rollback, { JobID, Release: 1 }));
+  return { cluster, project, release, runs, rollback };
+}
+
+test('a release that changes a shared secret does not rerun a service that it leaves alone', async (t) => {
+  const { release, runs } = await start(t);
+  await release(withSeed('two', 'one'), 'b', { KeptGroups: [seed] });
+  assert.equal(await runs(), 1);
+  await release(withSeed('two', 'one'), 'b');
+  assert.equal(await runs(), 2);
+});
+
+test('an edited value reruns a finished service only if it has no profile, and "start" always does', async (t) => {
+  for (const [optional, expected] of [
+    [[seed], 1],
+    [[], 2],
+  ] as const) {
+    const { cluster, project, runs } = await start(t, [...optional]);
+    await project.patch({ web__KEY: 'b' });
+    assert.equal(await runs(), expected);
+    assert.equal(await project.running(), 'one:b');
+    await project.ends(cluster.call(Project_Control, { JobID, Action: 'start', Services: [seed] }));
+    assert.equal(await runs(), expected + 1);
+  }
+});
+
+test('a restart of the whole project leaves a finished service with a profile alone', async (t) => {
+  const { cluster, project, runs } = await start(t);
+  for (const Action of ['restart', 'stop', 'start'])
+    await project.ends(cluster.call(Project_Control, { JobID, Action }));
+  assert.deepEqual([await project.running(), await runs()], ['one:a', 1]);
+});
+
+test('a rollback does not run an earlier definition of a service with a profile', async (t) => {
+  const { project, release, runs, rollback } = await start(t);
+  await release(withSeed('two'));
+  await rollback();
+  assert.deepEqual([await project.running(), await runs()], ['one:a', 2]);
+});
+
+test('a rollback starts no service with a profile that was removed or shut down', async (t) => {
+  for (const isDown of [false, true]) {
+    const { cluster, project, release, runs, rollback } = await start(t);
+    if (isDown) await project.ends(cluster.call(Project_Down, { JobID }));
+    else await release(mockProjectJob('two'));
+    assert.match(await rollback(), /belongs to a profile, so it stays stopped/);
+    assert.deepEqual([await project.running(), await runs()], ['one:a', 1]);
+  }
+});

@@ -125,10 +125,7 @@ export const releaseOptionsOf = ({
 export function convertStack(
   given: ComposeFile,
   options: StackOptions,
-): Omit<
-  ConvertedStack,
-  'variableNames' | 'spans' | 'fixedVariables' | 'values' | 'clusterValues'
-> & {
+): Omit<ConvertedStack, 'variableNames' | 'spans' | 'fixedVariables' | 'values' | 'clusterValues'> & {
   readonly variable: ComposeSecrets;
 } {
   const remarks: string[] = [];

@@ -22,7 +22,6 @@ export {
 } from './read/project.ts';
 export { commandWords, isCutCommand } from './read/values.ts';
 export { changedMountWarnings, remotePathWarnings } from './release/changed-mounts.ts';
-export { gitCommitOf } from './release/commit.ts';
 export { composeConfig } from './release/config.ts';
 export { composeJobOf } from './release/converted-job.ts';
 export { composeDown } from './release/down.ts';

@@ -32,6 +32,8 @@ export interface UpRequest {
   readonly pull: boolean;
   /** The Git commit of the project's directory, or ''. */
   readonly commit: string;
+  /** Returns a warning if that commit undoes changes of the running one. */
+  readonly commitWarnings: (running: string) => Promise<readonly string[]>;
   /** Undefined for a release that neither compares nor records its files. */
   readonly files?: ProjectFiles | undefined;
   readonly sharesData: boolean;

@@ -10,7 +10,6 @@ import { readLocalDockerSettings } from '../docker/local-settings.ts';
 import { applyRelease, checkAdmission, type ReleaseOutcome } from './apply.ts';
 
 import { saveBuildArgs, withSavedBuildArgs } from './checkout.ts';
-import { olderCommitWarnings } from './commit.ts';
 import { checkJobType, checkProjectData } from './data-checks.ts';
 import { checkSameProject, type UpRequest } from './existing-project.ts';
 import { exposureChanges } from './exposure.ts';
@@ -82,14 +81,13 @@ export async function draftRelease(session: UpSession, source: ComposeProject, r
 
 /** Reports how a release differs from the running one in its routes, ports and commit, and has its losses confirmed. */
 async function reviewChange(session: UpSession, inspection: Inspection, { job, stack }: ReleasePlan) {
-  const { job: previous, record, request, source } = inspection;
+  const { job: previous, record, request } = inspection;
   const settings =
     previous && (await unlessStatus([403, 404], session.client.value(routes.ingress.settings, {})));
   const running = record?.Releases?.find((each) => each.Number === record.Release);
-  const checkout = { cwd: source.files?.absolute('.') ?? session.cwd, env: session.env };
   const notes = [
     ...exposureChanges(previous, job, settings ?? make(IngressSettings, {})),
-    ...(await olderCommitWarnings(checkout, request.commit, running?.Commit)),
+    ...(await request.commitWarnings(running?.Commit ?? '')),
   ];
   session.report(findingsOf('risk', notes));
 

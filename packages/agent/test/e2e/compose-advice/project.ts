@@ -98,8 +98,9 @@ export class AdvisedProject {
     return this.fails(this.#selected(line));
   }
 
+  /** Each row replaces the services and volumes of the row before, so a release accepts their loss. */
   #selected(line: string): string {
-    return `compose ${this.scope} -p ${this.name} -f stack.yaml ${line}`;
+    return `compose ${this.scope} -p ${this.name} -f stack.yaml ${line.replace(/^up\b/, 'up -yes')}`;
   }
 
   /** Asks Docker for the running containers of a service. */

@@ -74,13 +74,14 @@ export const serviceAdvice: readonly Advice[] = [
     },
   },
   {
-    file: 'compose/release/selection.ts',
-    says: 'changes for all services: run',
-    provoke: (app) => app.composeFails('up -ingress=false web'),
-    follow: async (app) => {
-      await app.compose('up -ingress=false');
-      assert.match(await app.compose('up -ingress=false web'), /Nothing has changed/);
+    file: 'server/projects/rollback.ts',
+    says: 'so it stays stopped until',
+    provoke: async (app) => {
+      await app.write({ web: {}, tool }).compose('up -profile tools');
+      await app.write({ web: {} }).compose('up');
+      return await app.compose('rollback');
     },
+    follow: leaves('tool', 1),
   },
   {
     file: 'server/projects/skipped-services.ts',

@@ -9,7 +9,6 @@ import {
   composeUp,
   type Finding,
   findComposeJob,
-  gitCommitOf,
   previewRelease,
   type ReleaseLoss,
   selectServices,
@@ -27,6 +26,7 @@ import { confirmUnnamedLoss } from '../../guard.ts';
 import { withHangupAsInterrupt } from '../../hangup.ts';
 import { monitorExit } from '../../monitor/evaluation-monitor.ts';
 import { withPushProgress } from '../../output/push-progress.ts';
+import { gitCommitOf, olderCommitWarnings } from './commit.ts';
 import { awaitProject, detachFromProject, followProject } from './follow.ts';
 import {
   checkStopTimeout,
@@ -217,6 +217,8 @@ export async function upRequest(
   const flags = given.withDefaults(command.flags);
   const chosen = (name: 'ingress' | 'swarm' | 'build'): boolean | undefined =>
     flags.has(name) ? flags.bool(name) : undefined;
+  const checkout = { cwd: source.files?.absolute('.') ?? context.cwd, env: context.env };
+  const commit = await gitCommitOf(checkout);
   return {
     profiles: flags.list('profile'),
     envFiles: flags.list('env-file'),
@@ -229,7 +231,8 @@ export async function upRequest(
     noBuild: flags.bool('no-build'),
     migrate: flags.bool('migrate'),
     pull: flags.bool('pull'),
-    commit: await gitCommitOf({ cwd: source.files?.absolute('.') ?? context.cwd, env: context.env }),
+    commit,
+    commitWarnings: (running) => olderCommitWarnings(checkout, commit, running),
     sharesData: flags.bool('share-data'),
     allowEgress: flags.bool('open-internal-networks'),
   };

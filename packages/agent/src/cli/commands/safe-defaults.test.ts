@@ -145,6 +145,13 @@ test('a job whose route no ingress serves is stored, and the command exits with 
   assert.match(await run('job run -detach -', job('ingress.host=a.test')), /^2 .*Not in effect.*successful/s);
   await run('job stop -detach web');
   assert.match(await run('job start -detach web'), /^2 .*Not in effect/s);
+  assert.match(await run('job revert -detach web 0'), /^0 /);
+  assert.match(await run('job revert -detach web 1'), /^2 .*Not in effect/s);
+
+  const directory = await mkdtemp(join(tmpdir(), 'serai-apply-'));
+  t.after(() => rm(directory, { recursive: true }));
+  await writeFile(join(directory, 'web.nomad.hcl'), job('ingress.host=a.test').file);
+  assert.match(await run(`apply -detach ${directory}`), /^[12] .*Not in effect.*1 unchanged/s);
 });
 
 test('a namespace file that drops a restriction needs consent', async (t) => {
@@ -239,7 +246,7 @@ test('a policy whose denials are in use is deleted or pruned only with consent',
   await rm(join(directory, 'no-prod.policy.hcl'));
   assert.match(
     await run(`apply -prune ${directory}`),
-    /^1 .*no longer denies namespace prod.*policy delete no-prod/s,
+    /^2 .*no longer denies namespace prod.*policy delete no-prod/s,
   );
   assert.match(await run('acl policy delete no-prod'), /^1 .*no longer denies namespace prod.*pass -yes/s);
   assert.match(await run('acl policy delete -yes no-prod'), /^0 /);

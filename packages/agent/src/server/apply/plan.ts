@@ -4,6 +4,7 @@
 import type { ApplyObject, ApplyRequest, UndeployedJob } from '@serai/api';
 import { AppError } from '#base';
 import { type AppliedObjectRow, appliedObjectId, appliedObjectKey, type StateReader } from '#state';
+import { unservedRouteWarnings } from '../admission/rules/ingress.ts';
 import { intentionKind, namespaceKind, policyKind } from './access-kinds.ts';
 import { jobKind } from './job-kind.ts';
 import {
@@ -112,7 +113,13 @@ export async function planApply(request: ApplyRequest, planning: Planning): Prom
       // A job that was garbage collected must run again for a job that depends on it.
       const hasRun = !awaited.has(appliedObjectId(object)) && wasSubmitted(state, object, owner);
       const difference = await object.compare({ record, hasRun });
-      if (!difference) return;
+      if (!difference) {
+        const job = Kind === 'job' ? state.job(Namespace, ID) : undefined;
+        const unserved =
+          job?.Stop === false ? unservedRouteWarnings(job, { state, keyring: planning.context.keyring }) : [];
+        warnings.push(...unserved.map((text) => `${Path}: ${text}`));
+        return;
+      }
       if (!request.DryRun) difference.authorize?.();
       const undone =
         rival && state.get('gitSources', rival)?.Paused === false ? [undoneBy(rival, object)] : [];

@@ -9,6 +9,7 @@ import { admitDerivedJob, withVaultLogins } from '../admission/admission.ts';
 import { checkMigrationSurvives } from '../admission/project-jobs.ts';
 import { checkRegistrationAllowed } from '../admission/requests.ts';
 import { rerunErrors } from '../admission/rerun.ts';
+import { unservedRouteWarnings } from '../admission/rules/ingress.ts';
 import { lookUpVaultTokens } from '../admission/vault-token-lookup.ts';
 import type { AccessGuard } from '../authz/guard.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
@@ -93,7 +94,10 @@ async function revert(
     const evals = jobNeedsEvaluation(target)
       ? [jobEvaluation(target, { triggeredBy: 'job-register' }, at)]
       : [];
-    const warnings = values ? keptValueNotes(tx, target, values) : [];
+    const warnings = [
+      ...(values ? keptValueNotes(tx, target, values) : []),
+      ...unservedRouteWarnings(target, { state: tx, keyring: context.keyring }),
+    ];
     const job = upsertJob(tx, {
       job: {
         ...withDirectScope(tx, { ...target, Stop: false }, 'rollback'),

@@ -78,10 +78,12 @@ or a job has failed.`,
     });
     for (const warning of [...warnings, ...(plan.Warnings ?? [])]) ui.warn(`Warning: ${warning}`);
     printPlan(ui, plan, { verbose: flags.bool('verbose'), secrets });
+    const hasUnserved = plan.Warnings?.some(isPartlyInEffect) === true;
     if (flags.bool('check')) {
       for (const { Namespace, ID, Reason } of plan.Undeployed ?? [])
         ui.warn(`Job ${Namespace}/${ID} is not deployed: ${Reason}`);
-      return plan.Changes?.length || plan.Undeployed?.some(({ Failed }) => Failed) ? driftExitCode : 0;
+      const hasFailed = hasUnserved || plan.Undeployed?.some(({ Failed }) => Failed);
+      return plan.Changes?.length || hasFailed ? driftExitCode : 0;
     }
     const detach = flags.bool('detach');
     const awaitUnchanged = (hasFailed = false): Promise<number> =>
@@ -94,7 +96,7 @@ or a job has failed.`,
     if (!plan.Changes?.length) {
       // An empty plan still records what this source declares, which other sources must not prune.
       await api.client.value(routes.apply.run, { body, signal });
-      return await awaitUnchanged();
+      return (await awaitUnchanged()) || (hasUnserved ? incompleteExitCode : 0);
     }
     await guardAccessChanges({ ...context, api, flags }, plan, objects);
     const summary = `The plan in this command's output changes ${counted(plan.Changes.length, 'object')}.`;

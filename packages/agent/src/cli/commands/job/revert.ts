@@ -49,6 +49,7 @@ version numbers and tags.`,
       flags,
       evalId: response.EvalID,
       done: 'Job revert successful',
+      printedWarnings: response.Warnings,
     });
   },
 });

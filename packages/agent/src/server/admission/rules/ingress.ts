@@ -66,7 +66,15 @@ export const ingressRule: AdmissionRule = {
   },
 };
 
-function* findingsOf(job: Job, { state, keyring }: AdmissionInput): Generator<Finding> {
+type Cluster = Pick<AdmissionInput, 'state' | 'keyring'>;
+
+/** Returns a warning for each route that no ingress serves, for a job that runs again or stays without being submitted. */
+export const unservedRouteWarnings = (job: Job, cluster: Cluster): string[] =>
+  [...findingsOf(job, cluster)]
+    .flatMap(({ kind, text }) => (verdicts[kind].stored === 'not-in-effect' ? notInEffect(text) : []))
+    .slice(0, maxIngressErrors);
+
+function* findingsOf(job: Job, { state, keyring }: Cluster): Generator<Finding> {
   const settings = ingressSettingsRow(state).Settings;
   const hasNodes = state.countByIndex('nodes', 'ingress', 'yes') > 0;
   // Without an ingress node, tags other than the ingress's own are for another proxy.

@@ -144,7 +144,7 @@ if (isInDockerBox(import.meta.filename))
 
     // Only the changed service is replaced, so the cache does not start again.
     machine.file('web.yaml', 'services: { web: { environment: { RELEASE: second } } }');
-    await machine.ok('compose up -f compose.yaml -f web.yaml');
+    await machine.ok('compose up -yes -f compose.yaml -f web.yaml');
     await visit(5);
     assert.match((await machine.serai('compose scale db=2')).stderr, /db writes to a volume/);
   });

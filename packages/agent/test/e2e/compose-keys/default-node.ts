@@ -77,12 +77,11 @@ export async function checkWritableMounts(machine: ComposeMachine): Promise<void
   write({ 'empty/.gitkeep': '' });
   chownSync(join(cwd, 'empty'), 1000, 1000);
   define(
-    { sharer: { ...base, user: '1000', volumes: ['media:/media', './empty:/tmp', './missing:/missing'] } },
+    { sharer: { ...base, user: '1000', volumes: ['media:/media:ro', './empty:/tmp', './missing:/missing'] } },
     media,
   );
   await compose('up -p shop2');
   assert.equal(sh('sharer', 'busybox ls -A /tmp; busybox find /local -name seed'), '');
-  assert.match(await compose('up -p shop3 -dry-run'), /media starts empty .* the project shop2 /);
   assert.equal(sh('sharer', 'touch /tmp/a /missing/a && echo written'), 'written');
   assert.match(await compose('down -purge'), /Kept host volume mounts\/shared\.media/);
   assert.equal(sh('sharer', 'cat /media/file'), 'shared');

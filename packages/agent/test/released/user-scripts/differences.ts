@@ -9,4 +9,8 @@ export const differences: Readonly<Record<string, { readonly today: Outcome; rea
     today: ['exit 1'],
     reason: "`compose up -d` prints its operation's ID. The evaluation's was never documented.",
   },
+  'deploy-same-volume-name': {
+    today: ['exit 1'],
+    reason: "A second project can't write to another's volume unless it asks for that.",
+  },
 };

@@ -117,6 +117,8 @@ export const ProjectItem = struct('ProjectItem', {
   State: str,
   /** Whether it was changed in the cluster, and so differs from the project's files. */
   IsEdited: bool,
+  /** Whether it stands for an argument or a label that no name in `.env` is known to have filled. */
+  IsLiteralWord: opt(bool),
 });
 export interface ProjectItem extends Static<typeof ProjectItem> {}
 

@@ -31,7 +31,7 @@ export const variableRoutes = routeGroup('variables', {
     by: Variables_Read,
     path: '/v1/var/:path',
     /** Serai extension: for the items of a Compose project that were edited in the cluster, returns the values of its files. */
-    query: { unedited: flag, by_name: flag },
+    query: { by_name: flag },
     response: json(VariableResponse),
     blocking: true,
   }),

@@ -33,7 +33,6 @@ export const Variables_List = method('Variables.List', lists('variables:list'), 
 export const Variables_Read = method('Variables.Read', returnsSecret(reads('variables:read')), {
   request: struct('VariablesReadRequest', {
     Path: str,
-    Unedited: opt(bool),
     ByName: opt(bool),
     ...queryOptions,
   }),

@@ -158,15 +158,6 @@ test("a URL's password stays out of the job if its user name is in the service's
   }
 });
 
-test('a URL that an earlier release has exposed is concealed', () => {
-  const DumpCommand = ['dump', 'db://${USER}:S3cretPass@localhost/app'];
-  const URL = 'db://backup:S3cretPass@localhost/app';
-  assert.doesNotMatch(
-    convertDump({ dump_command: ['dump', '${URL}'] }, { URL }, { DumpCommand }).hcl,
-    /S3cret/,
-  );
-});
-
 test('a concealed text stays so if it is also in plain text elsewhere', () => {
   for (const [policy, variables] of [
     [{ dump_command: 'dump ${ARGS}', restore_command: 'load -d store' }, { ARGS: '-d "store"' }],
@@ -182,12 +173,12 @@ test('a password stays out of the job if splitting the command removes its escap
     assert.doesNotMatch(convertDump({ dump_command: 'dump -p${PW} db' }, { PW }).hcl, /K9pLm/, PW);
 });
 
-test("a URL needs no new variable if the service's environment has its password and it has no parameters", () => {
-  const policy = { dump_command: ['dump', '${URL}'] };
-  const convertUrl = (URL: string, earlier?: object) => convertDump(policy, { URL }, earlier);
-  const first = convertUrl('db://app:backup@localhost/app');
-  assert.equal(first.backup.DumpCommand?.[1], 'db://app:${USER}@localhost/app');
-  assert.deepEqual(convertUrl('db://app:backup@localhost/app', first.backup), first);
+test('a command keeps the variables that Serai 0.6.0 gave it while they yield the same words', () => {
+  const policy = { dump_command: ['dump', '${URL}', 'backup', '${PW}:${OTHER}'] };
+  const DumpCommand = ['dump', 'db://app:${PW}@localhost/app', '${USER}', '${PW}${COMPOSE_SECRET}'];
+  const earlier = { Volume: 'data', DumpCommand };
+  const convertUrl = (URL: string) => convertDump(policy, { URL, PW: 'first', OTHER: 'other' }, earlier);
+  assert.deepEqual(convertUrl('db://app:first@localhost/app').backup.DumpCommand, DumpCommand);
 
   for (const rest of [
     'S3cret@localhost',
@@ -197,7 +188,7 @@ test("a URL needs no new variable if the service's environment has its password 
     '@localhost;token=S3cret',
     '@localhost/?authMechanismProperties=AWS_SESSION_TOKEN:S3cret',
   ])
-    assert.doesNotMatch(convertUrl(`db://app:backup${rest}`).hcl, /S3cret/, rest);
+    assert.doesNotMatch(convertUrl(`db://app:first${rest}`).hcl, /S3cret/, rest);
   // Splitting changes this password, so the variable does not stand for it.
   const PW = 'S3cret\\x';
   const split = convertDump({ dump_command: 'dump ${URL}' }, { PW, URL: `db://app:${PW}@localhost` });

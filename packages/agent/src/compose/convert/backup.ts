@@ -40,15 +40,22 @@ export function backupBlock(context: ServiceContext, environment: ServiceEnviron
   const { file, serviceName } = context;
   if (Object.hasOwn(file.services[serviceName] ?? {}, extension))
     throw new AppError('invalid', `"${extension}" belongs on a volume in the top-level "volumes"`);
+  const running = context.earlier?.get(serviceName)?.task?.Backup;
   const policies = Object.entries(file.volumes).flatMap(([volume, declared]) => {
     const policy = policyOf(volume, mappingOf(declared));
     if (!policy || !servicesOf(volume, policy, context).includes(serviceName)) return [];
     const label = volumeLabelOf(volume, context);
+    const before = [running, ...(running?.ForVolumes ?? [])].find((each) => each?.Volume === label);
+    const marked = mappingOf(mappingOf(context.marked.volumes[volume])[extension]);
+    const command = (key: string, earlier: readonly string[] | null | undefined): readonly HclNode[] =>
+      attribute(
+        key,
+        environment.concealBeside(commandWords(policy[key]), () => commandWords(marked[key]), earlier ?? []),
+      );
     const body = [
       ...scalarKeys.flatMap((key) => attribute(key, scalarString(policy[key]))),
-      ...commandKeys.flatMap((key) =>
-        attribute(key, environment.concealBeside(commandWords(policy[key]), policy[key])),
-      ),
+      ...command('dump_command', before?.DumpCommand),
+      ...command('restore_command', before?.RestoreCommand),
     ];
     return [{ label, body }];
   });

@@ -14,6 +14,7 @@ import {
   mappingOf,
   scalarString,
   stringList,
+  stringMap,
   type YamlMapping,
 } from '../read/values.ts';
 import { findingsOf, rankedFindings } from './findings.ts';
@@ -90,23 +91,27 @@ export function convertCompose(source: ComposeProject): ConvertedStack {
   };
   source.check?.(file);
 
+  const marks = new Marks();
+  const marked = withMarkedLabelFiles(
+    resolveCompose(source, undefined, (path) => marks.at(path)).file,
+    files,
+    marks,
+  );
   const { variable, ...stack } = convertStack(file, {
     secretsFile: `${job}.secrets.json`,
     ...source,
     job,
     project,
     files,
+    marked,
+    marks,
   });
 
-  const marks = new Marks();
-  const marked = resolveCompose(source, undefined, (path) => marks.at(path)).file;
-  markLabelFiles(file, files, marks);
   const spans = itemSpans(marked, stack.environments, { marks, secrets: variable, files });
   const fixed = new Set([...marks.outside].map(({ name }) => name));
   for (const name of passedVariables(file, ({ build }) => mappingOf(build)['args']))
     if (used.use(name) !== undefined) fixed.add(name);
   used.requireReadable([...fixed]);
-  const exposed = marks.exposedIn(stack.hcl);
 
   const names = [...missing].join(', ');
   const text =
@@ -127,7 +132,7 @@ export function convertCompose(source: ComposeProject): ConvertedStack {
     // An unset variable may have a default in some of its uses.
     variableNames: { filled: [...filled.difference(missing)].sort(), unset: [...missing] },
     findings: rankedFindings([
-      ...findingsOf('risk', [...empty, ...exposed]),
+      ...findingsOf('risk', [...empty, ...marks.exposed()]),
       ...stack.findings,
       ...findingsOf('difference', clusterValueNotes(used)),
       ...findingsOf('difference', [...gracePeriodRemarks(file), ...swarmTemplateRemarks(file)]),
@@ -135,13 +140,20 @@ export function convertCompose(source: ComposeProject): ConvertedStack {
   };
 }
 
-function markLabelFiles({ services }: ComposeFile, files: ComposeProjectFiles, marks: Marks): void {
-  const mark = marks.at('services.*.label_file');
-  for (const service of Object.values(services)) {
+/** Adds the labels of each service's `label_file` to its own, with marks. */
+function withMarkedLabelFiles(marked: ComposeFile, files: ComposeProjectFiles, marks: Marks): ComposeFile {
+  const mark = marks.at('services.*.labels');
+  const services = Object.entries(marked.services).map(([name, service]) => {
     const earlier: Record<string, string> = {};
-    for (const path of stringList(service['label_file']))
-      Object.assign(earlier, files.envFile(path, false, { earlier, mark }));
-  }
+    try {
+      for (const path of stringList(service['label_file']))
+        Object.assign(earlier, files.envFile(path, false, { earlier, mark }));
+    } catch {
+      // The conversion reports it, with the service's name.
+    }
+    return [name, { ...service, labels: { ...earlier, ...stringMap(service['labels']) } }];
+  });
+  return { ...marked, services: Object.fromEntries(services) };
 }
 
 /** Returns the variables that services take by their name alone, as in `environment: [TOKEN]`. */

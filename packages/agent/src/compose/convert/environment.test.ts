@@ -34,9 +34,9 @@ test('env and label files see the project name, and an interpolated password sta
     files: projectFiles(directory, {}),
   });
   assert.match(secrets, /\/srv\/shop/);
-  assert.match(hcl, /team-sales/);
+  assert.match(secrets, /team-sales/);
   assert.match(hcl, /CONN=/);
-  assert.doesNotMatch(hcl, /swordfish/);
+  assert.doesNotMatch(hcl, /swordfish|team-sales/);
 });
 
 test('an unset variable in an env_file is reported without quoting the value', (t) => {

@@ -2,124 +2,181 @@
 // Converts a Compose service's environment. Its values reach the task from the job's variable.
 
 import { AppError } from '#base';
-import { isTemplateEnvName, minSearchedLength, unsettableNameError } from '#model';
+import { isTemplateEnvName, unsettableNameError } from '#model';
 import { uniqueItems } from '../read/merge.ts';
-import { keyValuePairs, mappingOf, scalarString, type YamlMapping } from '../read/values.ts';
+import { keyValuePairs, mappingOf, scalarString, stringMap, type YamlMapping } from '../read/values.ts';
 import { attribute, type HclNode, isNormalized } from './hcl.ts';
-import { legacyArgumentSecrets } from './legacy.ts';
-import { onlyPasswordOf, searchedPieces } from './secrets.ts';
+import type { Resolved } from './marks.ts';
 import type { ComposeService, ServiceContext } from './service-context.ts';
-import { overlaps, splitAround, type WordPart } from './word-parts.ts';
 
 /** Starts the names of the variables that stand for an argument, a label or a log option. */
-export const concealedPrefix = 'COMPOSE_SECRET';
+const concealedPrefix = 'COMPOSE_SECRET';
 
 /** The variable that holds a literal `$` for fields without an escape, such as a health check's command. */
 const dollarVariable = 'COMPOSE_DOLLAR';
 
-/** The environment of one Compose service's task. */
+/** Matches a reference to a variable in a job, and captures its name. */
+const reference = /\$\{([\w./-]+)\}/;
+
+const stringsIn = (value: unknown): string[] =>
+  typeof value === 'string' ? [value] : Object.values(value ?? {}).flatMap(stringsIn);
+
+const isLiteral = (use: Resolved | undefined): boolean =>
+  use?.marks.every(({ text }) => text === '') === true;
+
+/**
+ * The environment of one Compose service's task. It also holds the values of the concealed keys: only a word that the
+ * files write literally stays in the job, and any other becomes a variable that the client expands.
+ */
 export class ServiceEnvironment {
   readonly #context: ServiceContext;
+  readonly #section: YamlMapping;
+  readonly #marked: YamlMapping;
   readonly #items = new Map<string, string>();
-  /** The service's own values. Those of other services don't count, or a change there would replace this one. */
-  readonly #searched: readonly string[];
-  /** The texts that earlier releases have kept out of the job. */
-  readonly #concealedBefore: ReadonlySet<string>;
 
-  constructor({ variables }: ComposeService, context: ServiceContext) {
+  constructor({ name, section, variables }: ComposeService, context: ServiceContext) {
     this.#context = context;
-    const { secrets, serviceName } = context;
-    this.#concealedBefore = new Set(secrets.storedValues(serviceName, concealedPrefix));
-    const parts = legacyArgumentSecrets(context).difference(this.#concealedBefore);
-    this.#searched = [...variables.values(), ...parts].filter(({ length }) => length >= minSearchedLength);
-    for (const [name, value] of variables) {
-      if (isTemplateEnvName(name)) this.#items.set(name, value);
-      else context.remark(unsettableNameError(name), 'error');
+    this.#section = section;
+    this.#marked = mappingOf(context.marked.services[name]);
+    for (const [variable, value] of variables) {
+      if (isTemplateEnvName(variable)) this.#items.set(variable, value);
+      else context.remark(unsettableNameError(variable), 'error');
     }
   }
 
   /**
-   * Replaces each word that has an interpolated value, or one of the environment, with a variable that the client expands.
-   * `written` is the setting that the words are from. Pass `escapes: false` outside a driver's `config`, where `$${` is
-   * not an escape.
+   * Returns the words of a setting for the job. `earlier` is that setting in the running task. Pass `escapes: false`
+   * outside a driver's `config`, where `$${` is not an escape.
    */
-  conceal(words: readonly string[], written: unknown, { escapes = true } = {}): string[] {
-    const interpolated = this.#interpolatedIn(written);
-    const pieces = interpolated.flatMap(searchedPieces);
-    return words.map((word) => {
-      // A value with spaces may have been split into several words.
-      const hasValue =
-        (word !== '' && interpolated.some((value) => word.includes(value) || value.includes(word))) ||
-        this.#searched.some((value) => word.includes(value)) ||
-        pieces.some((piece) => word.includes(piece));
-      // HCL would normalize the text.
-      if (hasValue || this.#concealedBefore.has(word) || !isNormalized(word)) return `\${${this.#add(word)}}`;
-      if (escapes) return word.replaceAll('${', () => '$${');
-      return this.#withLiteralDollars(word);
-    });
+  conceal(wordsIn: (section: YamlMapping) => string[], earlier: unknown, { escapes = true } = {}): string[] {
+    const words = wordsIn(this.#section);
+    const uses = this.#context.marks.usesOf(words, () => wordsIn(this.#marked));
+    return words.map((word, at) => this.#forJob(word, uses[at], { earlier, escapes }));
+  }
+
+  /** Does the same for the values of a map, such as labels, which `mapsIn` finds in a service. */
+  concealValues(
+    map: Readonly<Record<string, string>>,
+    mapsIn: (section: YamlMapping) => unknown[],
+    earlier: unknown,
+  ): Record<string, string> {
+    const { marks } = this.#context;
+    const written = mapsIn(this.#marked).flatMap((each) => Object.entries(stringMap(each)));
+    const uses = new Map(written.map(([key, text]) => [marks.resolve(key).value, marks.resolve(text)]));
+    const before = JSON.stringify(earlier ?? {});
+    return Object.fromEntries(
+      Object.entries(map).map(([key, value]) => {
+        // Hiding a value that the job has shown so far would only restart the task.
+        if (!value.includes('${') && before.includes(JSON.stringify({ [key]: value }).slice(1, -1)))
+          return [key, value];
+        const use = uses.get(key);
+        return [key, this.#forJob(value, use?.value === value ? use : undefined, { earlier, escapes: true })];
+      }),
+    );
+  }
+
+  #forJob(word: string, use: Resolved | undefined, setting: { earlier: unknown; escapes: boolean }): string {
+    const plain = setting.escapes
+      ? word.replaceAll('${', () => '$${')
+      : this.#withLiteralDollars(word, false);
+    const shown = stringsIn(setting.earlier);
+    // Hiding a fragment of a value that the job has shown so far would only restart the task.
+    const isPublic = shown.includes(plain)
+      ? !use || isLiteral(use)
+      : isLiteral(use) && !this.#hidesLiterals(shown);
+    // HCL would normalize the text.
+    if (word !== '' && !(isPublic && isNormalized(word))) return this.#referenceTo(word, use);
+    return setting.escapes ? plain : this.#withLiteralDollars(word);
+  }
+
+  /** Whether a setting of the running task may conceal a literal, as Serai 0.6.0 did if it was also a variable's value. */
+  #hidesLiterals(earlier: readonly string[]): boolean {
+    const { concealedLiterals = [], serviceName } = this.#context;
+    return (
+      concealedLiterals.includes(serviceName) && earlier.some((word) => /\$\{COMPOSE_(?!DOLLAR)/.test(word))
+    );
   }
 
   /** The client expands a check twice. Only the last pass has a template's variables, so the `$` must be one of those. */
-  #withLiteralDollars(text: string): string {
+  #withLiteralDollars(text: string, isUsed = true): string {
     return text.replace(/\$(?=\{[\w.-]+\})/g, () => {
-      this.#items.set(dollarVariable, '$');
+      if (isUsed) this.#items.set(dollarVariable, '$');
       return `\${${dollarVariable}}`;
     });
   }
 
   /**
-   * Does the same for a command that runs beside the task. It prefers existing variables, since a new one restarts the
-   * task.
+   * Returns the words of a command that runs beside the task, given those with marks and those that the task has so far.
+   * It prefers existing variables, since a new one restarts the task.
    */
-  concealBeside(words: readonly string[], written: unknown): string[] {
-    const interpolated = this.#interpolatedIn(written);
-    const secrets = [...interpolated, ...this.#searched].filter(Boolean);
-    const known = [...this.#items]
-      .filter(([, value]) => secrets.includes(value))
-      .sort(([, a], [, b]) => b.length - a.length);
-    // The rest of a URL may stay in the job if an existing variable stands for its password.
-    const urls = interpolated.filter((url) => known.some(([, value]) => value === onlyPasswordOf(url)));
-    const needsVariable = ({ text }: WordPart): boolean =>
-      secrets.some((each) => text.includes(each) || each.split(/\s+/).includes(text)) || !isNormalized(text);
-
-    const replaced = (word: string): string => {
-      const pieces = interpolated
-        .filter((value) => !(urls.includes(value) && word.includes(value)))
-        .flatMap(searchedPieces);
-      const hasPiece = (part: WordPart): boolean => pieces.some((each) => overlaps(part, word, each));
-      return splitAround(word, known)
-        .map((part) =>
-          part.variable || needsVariable(part) || hasPiece(part)
-            ? `\${${part.variable ?? this.#add(part.text)}}`
-            : this.#withLiteralDollars(part.text),
-        )
-        .join('');
-    };
-    const service = this.#context.serviceName;
-    const bound = words.map((word) => ({ service, word, text: replaced(word) }));
-    this.#context.secrets.backupWords.push(...bound);
-    return bound.map(({ text }) => text);
+  concealBeside(words: readonly string[], marked: () => string[], earlier: readonly string[]): string[] {
+    const { marks, secrets, serviceName: service } = this.#context;
+    const uses = marks.usesOf(words, marked);
+    return words.map((word, at) => {
+      const use = uses[at];
+      const text =
+        this.#inEarlierForm(word, use, earlier[at] ?? '') ??
+        this.#withOwnVariables(use) ??
+        this.#referenceTo(word, use);
+      if (use) secrets.backupWords.push({ service, use, text });
+      return text;
+    });
   }
 
-  /** Does the same for the values of a map, such as labels. */
-  concealValues(map: Readonly<Record<string, string>>, written: unknown): Record<string, string> {
-    const values = this.conceal(Object.values(map), written);
-    return Object.fromEntries(Object.keys(map).map((name, at) => [name, values[at] ?? '']));
+  /** Writes a word with the variables that the task has had in it, if that gives the same word. */
+  #inEarlierForm(word: string, use: Resolved | undefined, earlier: string): string | undefined {
+    const parts = earlier.split(reference);
+    const isGenerated = (part: string, at: number): boolean =>
+      at % 2 === 1 && part.startsWith(concealedPrefix);
+    const pattern = parts.map((part, at) => {
+      const text = at % 2 === 0 ? part : part === dollarVariable ? '$' : this.#items.get(part);
+      if (text !== undefined && word.includes(text))
+        return `(${text.replace(/[$()*+.?[\\\]^{|}]/g, '\\$&')})`;
+      // The text of a variable that only this command uses is in the cluster, so it can be any.
+      return isGenerated(part, at) ? '(.+?)' : '((?!))';
+    });
+    const texts =
+      (parts.length > 1 || !use) &&
+      RegExp(`^${pattern.join('')}$`, 's')
+        .exec(word)
+        ?.slice(1);
+    if (!texts) return undefined;
+
+    if (parts.includes(dollarVariable)) this.#items.set(dollarVariable, '$');
+    const written = texts.map((text, at) => {
+      if (isGenerated(parts[at] ?? '', at)) return this.#referenceTo(text, text === word ? use : undefined);
+      return at % 2 === 0 ? text : `\${${parts[at]}}`;
+    });
+    return written.join('');
   }
 
-  #interpolatedIn(value: unknown): string[] {
-    if (typeof value === 'string') return [...(this.#context.file.interpolated.get(value) ?? [])];
-    if (typeof value !== 'object' || value === null) return [];
-    return Object.values(value).flatMap((each) => this.#interpolatedIn(each));
+  /** Writes a word with the service's variables in the place of its interpolated values, if it has one for each. */
+  #withOwnVariables(use: Resolved | undefined): string | undefined {
+    if (!use) return undefined;
+    const own = [...this.#items].filter(([name]) => reference.test(`\${${name}}`));
+    const parts: string[] = [];
+    let at = 0;
+    for (const { Name, Start, End } of use.spans.filter((span) => span.End > span.Start)) {
+      const equal = own.flatMap(([name, value]) => (value === use.value.slice(Start, End) ? name : []));
+      if (equal.length === 0) return undefined;
+      parts.push(use.value.slice(at, Start), equal.includes(Name) ? Name : (equal[0] ?? ''));
+      at = End;
+    }
+    parts.push(use.value.slice(at));
+    if (!parts.every(isNormalized)) return undefined;
+    return parts
+      .map((part, index) => (index % 2 === 0 ? this.#withLiteralDollars(part) : `\${${part}}`))
+      .join('');
   }
 
-  /** Adds a variable for a text, and returns its name. */
-  #add(value: string): string {
-    let name = concealedPrefix;
-    for (let count = 2; (this.#items.get(name) ?? value) !== value; count++)
-      name = `${concealedPrefix}_${count}`;
-    this.#items.set(name, value);
-    return name;
+  /** Adds a variable for a text, and returns a reference to it. `use` says how the files write that text. */
+  #referenceTo(value: string, use: Resolved | undefined): string {
+    let variable = concealedPrefix;
+    for (let count = 2; (this.#items.get(variable) ?? value) !== value; count++)
+      variable = `${concealedPrefix}_${count}`;
+    this.#items.set(variable, value);
+    this.#context.secrets.words.push({ service: this.#context.serviceName, variable, use });
+    return `\${${variable}}`;
   }
 
   /** Returns the template that sets the task's variables. Call it after `conceal`. */

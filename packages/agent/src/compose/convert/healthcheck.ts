@@ -2,7 +2,7 @@
 // Converts a Compose service's `healthcheck`: its command to a script check, and its timing to a `healthcheck` block. The
 // check repeats the interval and timeout, which servers and nodes require of every check. Pure.
 
-import { parseDuration } from '@serai/api';
+import { parseDuration, type Task } from '@serai/api';
 import { mappingOf, scalarString } from '../read/values.ts';
 import type { ServiceEnvironment } from './environment.ts';
 import { attribute, block, type HclNode } from './hcl.ts';
@@ -21,8 +21,14 @@ function checkDuration(value: unknown): string {
 }
 
 /** Returns the body of a service's script check, if it has one. As in Compose, a failing check restarts nothing. */
-export function checkOf({ section: service }: ComposeService, environment: ServiceEnvironment): HclNode[] {
-  const [command, ...args] = environment.conceal(healthTestOf(service) ?? [], service['healthcheck'], {
+export function checkOf(
+  { section: service }: ComposeService,
+  environment: ServiceEnvironment,
+  earlier: Task | undefined,
+): HclNode[] {
+  const checks = earlier?.Services?.flatMap(({ Checks }) => Checks ?? []);
+  const before = checks?.map(({ Command, Args }) => [Command, Args]);
+  const [command, ...args] = environment.conceal((own) => healthTestOf(own) ?? [], before, {
     escapes: false,
   });
   if (command === undefined) return [];

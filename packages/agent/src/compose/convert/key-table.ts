@@ -51,7 +51,9 @@ export const concealedKeys: readonly string[] = [
 export const publicKeys: readonly string[] = [
   ...top('name include networks volumes.*.{name,driver,external,driver_opts.type,driver_opts.device}'),
   ...top('secrets.*.file configs.*.file volumes.*.x-serai-backup'),
-  ...service('image platform pull_policy build extends profiles depends_on env_file x-serai-schedule'),
+  ...service(
+    'image platform pull_policy build extends profiles depends_on env_file label_file x-serai-schedule',
+  ),
   ...service(
     'hostname container_name ports expose networks network_mode links extra_hosts dns dns_search dns_opt',
   ),

@@ -12,10 +12,6 @@ export function matchesUnrecordedSource(directory: string, source: string): bool
   return directory.endsWith(tail === '' ? '/' : `/${tail}/`);
 }
 
-/** Returns a service's stored `COMPOSE_*` values. Serai 0.3.0 stored the secrets inside arguments under such names. */
-export const legacyArgumentSecrets = ({ secrets, serviceName }: ServiceContext): Set<string> =>
-  new Set(secrets.storedValues(serviceName, 'COMPOSE_'));
-
 /** Returns the host volume that Serai 0.3.0 registered for a label, if it exists. Those are always multi-writer. */
 export function legacyHostVolume(label: string, { namespace, job, existingVolumes }: ServiceContext) {
   const [, prefix] = hostVolumePrefixes(namespace, job);

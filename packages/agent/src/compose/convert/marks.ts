@@ -1,13 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
-// Marks each use of a variable where a Compose file is read, and checks which of them the finished job shows. Pure.
+// Marks each use of a variable where a Compose file is read, so that the converter knows what the files write literally. Pure.
 
-import type { ValueSpan } from '@serai/api';
+import { isComposeSecret, type ValueSpan } from '@serai/api';
 import type { Interpolation } from '../read/interpolate.ts';
 import { concealedKeys, omittedKeys, publicKeys } from './key-table.ts';
-import { isObviousSecret, searchedPieces } from './secrets.ts';
-
-/** Number of variables that a job file is searched for. */
-const searchedVariables = 500;
 
 /** One use of a variable. */
 interface Mark {
@@ -19,19 +15,30 @@ interface Mark {
   isConcealed?: boolean;
 }
 
+/** A text with the values of its marks, and their positions. */
+export interface Resolved {
+  readonly value: string;
+  readonly spans: readonly ValueSpan[];
+  readonly marks: readonly Mark[];
+}
+
 /** A mark's number between two noncharacters, which Unicode reserves for a program's internal use. */
 const placeholder = /\uFDD0(\d+)\uFDD1/;
 
 const isAmong = (keys: readonly string[], path: string): boolean =>
   keys.some((key) => path === key || path.startsWith(`${key}.`));
 
-/** Whether a value must not be in the job. Concealed keys have public parts too, such as the host in a route's label. */
-function isSuspect({ name, text, path, isIndirect, isConcealed }: Mark): boolean {
-  if (isIndirect || isConcealed) return false;
-  if (!isAmong(publicKeys, path) && !isAmong(concealedKeys, path)) return true;
+/** Whether a value looks like a secret, by its name or its form. A variable such as PWD or SSH_KEY may hold a path. */
+const isObviousSecret = (name: string, value: string): boolean =>
+  !/^[.~]*\//.test(value) &&
+  (/PRIVATE KEY|:\/\/[^\s/:@]{0,200}:[^\s/@$][^\s/@]{0,200}@|password ?[:=] ?[^\s$"']/i.test(value) ||
+    isComposeSecret(name, value));
 
-  // A variable such as PWD or SSH_KEY may hold a path.
-  return !/^[.~]*\//.test(text) && isObviousSecret(name, text);
+/** Whether a key that can't be concealed has a value that may be secret. Labels have public parts, such as a route's host. */
+function isExposed({ name, text, path, isIndirect, isConcealed }: Mark): boolean {
+  if (isIndirect || isConcealed || text === '' || isAmong(['services.*.build'], path)) return false;
+  if (isAmong(publicKeys, path) || /^services\..*\.labels\b/.test(path)) return isObviousSecret(name, text);
+  return path.startsWith('volumes.');
 }
 
 /** The uses of variables in a project's files. */
@@ -55,7 +62,7 @@ export class Marks {
   }
 
   /** Replaces the placeholders in a text, and says where their values are. */
-  resolve(marked: string): { readonly value: string; readonly spans: ValueSpan[]; readonly marks: Mark[] } {
+  resolve(marked: string): Resolved {
     const spans: ValueSpan[] = [];
     const marks: Mark[] = [];
     let value = '';
@@ -70,15 +77,28 @@ export class Marks {
     return { value, spans, marks };
   }
 
-  /** Names the values that a job file shows although their key is not public, or although they are clearly secret. */
-  exposedIn(hcl: string): string[] {
-    const suspects = [...this.outside].filter(isSuspect);
-    return [...Map.groupBy(suspects, ({ name }) => name).values()]
-      .slice(0, searchedVariables)
-      .flatMap(([use]) =>
-        use && searchedPieces(use.text).some((piece) => hcl.includes(piece))
-          ? `all who may read jobs can see the value of ${use.name}, since "${use.path.split('.')[2] ?? use.path}" puts it into the job`
-          : [],
+  /**
+   * Returns how the files write each word of a command, given its words with marks. A word has no entry if a value has
+   * changed how the command is split.
+   */
+  usesOf(words: readonly string[], marked: () => readonly string[]): (Resolved | undefined)[] {
+    let uses: Resolved[] = [];
+    try {
+      uses = marked().map((word) => this.resolve(word));
+    } catch {
+      // A variable closes one of the command's quotes.
+    }
+    const byValue = Map.groupBy(uses, ({ value }) => value);
+    return words.map((word, at) => (uses[at]?.value === word ? uses[at] : byValue.get(word)?.[0]));
+  }
+
+  /** Returns a warning for each variable that may be secret, and is in a key that the job must show. */
+  exposed(): string[] {
+    return [...this.outside]
+      .filter(isExposed)
+      .map(
+        ({ name, path }) =>
+          `all who may read jobs can see the value of ${name}, since "${path.split('.')[2] ?? path}" puts it into the job`,
       );
   }
 }

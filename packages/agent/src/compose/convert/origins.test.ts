@@ -81,9 +81,26 @@ test('a value stays out of the job when splitting the command changes it', () =>
     assert.doesNotMatch(trace('services: { a: { image: a, command: run --pw=$PW } }', { PW }).hcl, /HUSH/);
 });
 
-test('a secret in a public key or a label file gets a warning', () => {
-  for (const setting of ['hostname: $PW', 'label_file: labels'])
-    assert.deepEqual(trace(`services: { a: { image: a, ${setting} } }`, { PW: 'hush' }).exposed, ['PW']);
+test('a secret in a public key gets a warning, and one in a label file is concealed', () => {
+  const traced = (setting: string) => trace(`services: { a: { image: a, ${setting} } }`, { PW: 'hush' });
+  assert.deepEqual(traced('hostname: $PW').exposed, ['PW']);
+  const { items, exposed, hcl } = traced('label_file: labels');
+  assert.deepEqual([items, exposed], [{ a__COMPOSE_SECRET: '<PW>' }, []]);
+  assert.doesNotMatch(hcl, /hush/);
+});
+
+test('only what the files write literally stays in the job, however a value is quoted or split', () => {
+  const command = 'run postgres $U --a=$SHORT "--b=\'$QUOTED"';
+  const variables = { U: 'postgres', SHORT: 'x y', QUOTED: 'q" "r' };
+  const { hcl, items } = trace(
+    JSON.stringify({ services: { a: { image: 'a', command, labels: ['$PAIR'] } } }),
+    {
+      ...variables,
+      PAIR: 'k=v',
+    },
+  );
+  assert.deepEqual(Object.values(items), ['<U>', '--a=x', 'y', "--b='q", 'r', 'v']);
+  assert.match(hcl, /args = \["postgres"(, "\$\$\{COMPOSE_SECRET(_\d)?\}"){5}\]/);
 });
 
 test('paths, omitted keys and arguments that match by chance get no warning', () => {
@@ -94,7 +111,7 @@ test('paths, omitted keys and arguments that match by chance get no warning', ()
 
 test('a backup command fixes the names that it cannot tell apart', () => {
   const text = `
-services: { db: { image: a, environment: { A: $A, B: $B }, volumes: ["data:/data"] } }
+services: { db: { image: a, environment: { X: $A, Y: $B }, volumes: ["data:/data"] } }
 volumes: { data: { x-serai-backup: { dump_command: "dump -p$B $C", restore_command: load } } }`;
   assert.deepEqual(trace(text, { A: 'same', B: 'same', C: 'own' }).fixed, ['A', 'B']);
   assert.deepEqual(trace(text, { A: 'first', B: 'second', C: 'own' }).fixed, []);
@@ -106,12 +123,16 @@ test('an unset variable in an env file is not named, since it may be part of a p
   });
 });
 
-test('an argument that an earlier release has exposed is concealed', () => {
-  const task = make(Task, { Config: { args: ['app', '--auth=hushhush'] } });
-  const { hcl, findings } = convertCompose({
-    text: 'services: { a: { image: a, command: app --auth=$AUTH } }',
-    variables: { AUTH: 'hushhush&x' },
-    earlier: new Map([['a', { task, node: undefined, binds: new Map() }]]),
+test('what the running task shows stays in the job only if hiding it would be the only change', () => {
+  const task = make(Task, {
+    Config: { command: 'app', args: ['--a=x', '${COMPOSE_SECRET}', 'hush'], labels: [{ k: 'v' }] },
   });
-  assert.doesNotMatch(JSON.stringify([hcl, findings]), /hushhush/);
+  const convert = (variables: Record<string, string>): string =>
+    convertCompose({
+      text: 'services: { a: { image: a, command: app --a=$SPLIT $WHOLE, labels: { k: $LABEL } } }',
+      variables,
+      earlier: new Map([['a', { task, node: undefined, binds: new Map() }]]),
+    }).hcl;
+  assert.match(convert({ SPLIT: 'x y', WHOLE: 'hush', LABEL: 'v' }), /^(?!.*hush).*"--a=x".*k = "v"/s);
+  assert.doesNotMatch(convert({ SPLIT: 'new y', LABEL: 'new' }), /new/);
 });

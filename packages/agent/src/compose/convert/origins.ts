@@ -5,20 +5,10 @@ import type { ValueSpan } from '@serai/api';
 import { type FilledValue, isSecretMiddlewareOption, refilled, spanTexts } from '#model';
 import type { ComposeFile } from '../read/document.ts';
 import type { ComposeProjectFiles } from '../read/file-access.ts';
-import {
-  commandWords,
-  keyValuePairs,
-  mappingOf,
-  scalarString,
-  stringMap,
-  type YamlMapping,
-} from '../read/values.ts';
-import { concealedPrefix, serviceVariables } from './environment.ts';
-import type { Marks } from './marks.ts';
-import { healthTestOf } from './restart.ts';
+import { keyValuePairs, mappingOf, scalarString, stringMap, type YamlMapping } from '../read/values.ts';
+import { serviceVariables } from './environment.ts';
+import type { Marks, Resolved } from './marks.ts';
 import type { ComposeSecrets } from './secrets.ts';
-
-type Resolved = ReturnType<Marks['resolve']>;
 
 interface Tracing {
   readonly marks: Marks;
@@ -36,9 +26,6 @@ export function itemSpans(
   const tracing: Tracing = { marks, secrets, files, spans: new Map() };
   const routeOptions: Resolved[] = [];
   const ofEnvFiles: string[] = [];
-  const backupWords = Object.values(marked.volumes)
-    .map((volume) => mappingOf(mappingOf(volume)['x-serai-backup']))
-    .flatMap((policy) => [policy['dump_command'], policy['restore_command']].flatMap(splitWords));
   for (const mark of marks.resolve(JSON.stringify(marked.volumes)).marks) {
     mark.isConcealed = true;
     marks.outside.add(mark);
@@ -59,13 +46,13 @@ export function itemSpans(
     }
 
     const labels = { ...stringMap(section['labels']), ...stringMap(mappingOf(section['deploy'])['labels']) };
-    traceWords(service, [...wordsOf(section), ...Object.values(labels), ...backupWords], tracing);
     for (const [key, text] of Object.entries(labels)) {
       const isRoute = /^traefik\./i.test(key);
       if (isRoute && isSecretMiddlewareOption(key.toLowerCase())) routeOptions.push(marks.resolve(text));
     }
   }
 
+  traceWords(tracing);
   for (const [value, uses] of Map.groupBy(routeOptions, (each) => each.value))
     if (uses.some((use) => use.marks.some((mark) => marks.outside.has(mark))))
       record(`=${value}`, uses, tracing);
@@ -78,7 +65,7 @@ export function itemSpans(
     }
 
   separateNamesakes(ofEnvFiles, tracing);
-  traceBackupWords(backupWords, tracing);
+  traceBackupWords(tracing);
   return tracing.spans;
 }
 
@@ -114,22 +101,21 @@ function separateNamesakes(keys: readonly string[], tracing: Tracing): void {
 }
 
 /** A backup command reads the service's variables of equal value. If those have other names, all of them are fixed. */
-function traceBackupWords(words: readonly string[], tracing: Tracing): void {
+function traceBackupWords(tracing: Tracing): void {
   const { marks, secrets } = tracing;
   const shape = (filled: FilledValue): string => refilled(filled, (name) => `\0${name}\0`).value;
-  for (const use of words.map((word) => marks.resolve(word)))
-    for (const { service, text } of secrets.backupWords.filter(({ word }) => word === use.value)) {
-      const spans = [...use.spans];
-      const bound = text.replace(/\$\{([\w./-]+)\}/g, (_, variable: string) => {
-        const item = filledItem(secrets.find('services', service, variable) ?? '', tracing);
-        spans.push(...item.spans);
-        return shape(item);
-      });
+  for (const { service, use, text } of secrets.backupWords) {
+    const spans = [...use.spans];
+    const bound = text.replace(/\$\{([\w./-]+)\}/g, (_, variable: string) => {
+      const item = filledItem(secrets.find('services', service, variable) ?? '', tracing);
+      spans.push(...item.spans);
+      return shape(item);
+    });
 
-      for (const mark of use.marks) marks.outside.delete(mark);
-      if (bound === shape(use)) continue;
-      for (const { Name: name } of spans) marks.outside.add({ name, text: '', path: '', isIndirect: true });
-    }
+    for (const mark of use.marks) marks.outside.delete(mark);
+    if (bound === shape(use)) continue;
+    for (const { Name: name } of spans) marks.outside.add({ name, text: '', path: '', isIndirect: true });
+  }
 }
 
 const filledItem = (key: string, tracing: Tracing): FilledValue => ({
@@ -158,20 +144,19 @@ function traceItem(
 }
 
 /** Traces the numbered items that stand for a service's arguments, labels and log options. */
-function traceWords(service: string, words: readonly string[], tracing: Tracing): void {
-  const uses = Map.groupBy(
-    words.map((word) => tracing.marks.resolve(word)),
-    ({ value }) => value,
+function traceWords(tracing: Tracing): void {
+  const { secrets } = tracing;
+  const byKey = Map.groupBy(secrets.words, ({ service, variable }) =>
+    secrets.find('services', service, variable),
   );
-  for (let count = 1; ; count++) {
-    const key = tracing.secrets.find(
-      'services',
-      service,
-      count === 1 ? concealedPrefix : `${concealedPrefix}_${count}`,
-    );
-    if (key === undefined) return;
-    record(key, uses.get(itemValue(key, tracing) ?? '') ?? [], tracing);
-  }
+  const untraced: Resolved = { value: '', spans: [], marks: [] };
+  for (const [key, words] of byKey)
+    if (key)
+      record(
+        key,
+        words.map(({ use }) => use ?? untraced),
+        tracing,
+      );
 }
 
 /** Equal texts share an item. If they come from different names, none of those can change it alone. */
@@ -181,19 +166,4 @@ function record(key: string, uses: readonly Resolved[], { marks, spans }: Tracin
   for (const mark of uses.flatMap((use) => use.marks))
     if (isUnique) marks.outside.delete(mark);
     else mark.isConcealed = true;
-}
-
-function splitWords(command: unknown): string[] {
-  try {
-    return commandWords(command);
-  } catch {
-    // A variable closes one of its quotes, so the words can't be traced.
-    return [];
-  }
-}
-
-function wordsOf(section: YamlMapping): string[] {
-  const commands = [section['entrypoint'], section['command']].flatMap(splitWords);
-  const options = Object.values(stringMap(mappingOf(section['logging'])['options']));
-  return [...commands, ...(healthTestOf(section) ?? []), ...options];
 }

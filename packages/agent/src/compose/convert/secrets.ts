@@ -2,10 +2,10 @@
 // The job's variable, which holds the environment, secrets and configs of a Compose project. Pure.
 
 import { createHash } from 'node:crypto';
-import { isComposeSecret } from '@serai/api';
 import { shellQuote } from '#base';
 import { minSearchedLength } from '#model';
 import { attribute, block, type HclNode } from './hcl.ts';
+import type { Resolved } from './marks.ts';
 
 /** Where the value of an item is: known now, in a file, or in a shell variable that the user must set. */
 export type ComposeSecretSource =
@@ -19,17 +19,6 @@ type ItemSection = 'services' | 'secrets' | 'configs';
 /** The names in each of those sections. */
 type DeclaredNames = Readonly<Record<ItemSection, readonly string[]>>;
 
-/** Number of pieces of one value that are searched for. */
-const searchedPieceCount = 20;
-
-/** Returns the pieces of a value that stay intact when a command is split into words, or a string is quoted. */
-export function searchedPieces(value: string): string[] {
-  // Outside quotes, splitting also joins what a quote or an escape has separated.
-  const unescaped = value.replace(/\\[nt]/g, ' ').replace(/["'\\]/g, '');
-  const pieces = [value, unescaped].flatMap((text) => text.split(/[\s"'\\;&|<>]+/, searchedPieceCount));
-  return [...new Set(pieces)].filter(({ length }) => length >= minSearchedLength);
-}
-
 const wordOf = (name: string): string => name.replace(/\W/g, '_');
 
 /** Names such as `Keys` are methods of a variable in templates, and the servers use the suffix `__v2`. */
@@ -38,31 +27,22 @@ const keyOf = (name: string): string =>
     .replace(/^(?=\d|[A-Z][a-z]|$)/, '_')
     .replace(/__v\d+$/, '$&_');
 
-/** Whether a value looks like a secret, by its name or its form. */
-export const isObviousSecret = (name: string, value: string): boolean =>
-  /PRIVATE KEY|:\/\/[^\s/:@]{0,200}:[^\s/@$][^\s/@]{0,200}@|password ?[:=] ?[^\s$"']/i.test(value) ||
-  isComposeSecret(name, value);
-
-/** Returns the password of a URL, as it is written, unless the URL has parameters, any of which may be secret. */
-export const onlyPasswordOf = (url: string): string | undefined =>
-  /^[\w+.-]+:\/\/[^\s/:@]*:(\S+)@[^\s@?;#=]*$/.exec(url)?.[1];
-
 /** The items of a project's variable. A key names its owner, such as `web__TOKEN`. */
 export class ComposeSecrets {
   /** The words of backup commands, each with the text that stands for it in the job. */
-  readonly backupWords: Record<'service' | 'word' | 'text', string>[] = [];
+  readonly backupWords: { service: string; use: Resolved; text: string }[] = [];
+  /** The variables that stand for words, each with how the files write that word, if that is known. */
+  readonly words: { service: string; variable: string; use: Resolved | undefined }[] = [];
   readonly #path: string;
   readonly #items = new Map<string, ComposeSecretSource>();
   /** What each key stands for. */
   readonly #owners = new Map<string, string>();
   readonly #keys = new Map<string, string>();
   readonly #declared: DeclaredNames;
-  readonly #stored: ReadonlyMap<string, string>;
 
-  constructor(job: string, declared: DeclaredNames, stored: ReadonlyMap<string, string> = new Map()) {
+  constructor(job: string, declared: DeclaredNames) {
     this.#path = `nomad/jobs/${job}`;
     this.#declared = declared;
-    this.#stored = stored;
   }
 
   /** The items by key. */
@@ -84,12 +64,6 @@ export class ComposeSecrets {
   find(section: ItemSection, name: string, variable?: string): string | undefined {
     const suffix = variable === undefined ? '' : `__${variable}`;
     return this.#keys.get(`${section}/${this.#ownerName(section, name)}${suffix}`);
-  }
-
-  /** Returns the stored values of a service whose names start with `prefix`. */
-  storedValues(service: string, prefix: string): string[] {
-    const start = keyOf(`${this.#ownerName('services', service)}__${prefix}`);
-    return [...this.#stored].flatMap(([key, value]) => (key.startsWith(start) ? value : []));
   }
 
   /** Returns those of the values that are part of an item, without being one. */

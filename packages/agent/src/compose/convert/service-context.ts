@@ -8,6 +8,7 @@ import type { ComposeFile } from '../read/document.ts';
 import type { ComposeFileAccess } from '../read/file-access.ts';
 import { normalizedTarget, type PortMapping, type YamlMapping } from '../read/values.ts';
 import type { Finding } from './findings.ts';
+import type { Marks } from './marks.ts';
 import type { ComposeSecrets } from './secrets.ts';
 
 /** A port of a Compose service with the `ingress.*` tags that publish it. */
@@ -110,6 +111,8 @@ export interface StackOptions {
   /** The env files that interpolation has read, or looked for. */
   readonly envPaths?: readonly string[];
   readonly earlier?: ReadonlyMap<string, EarlierService>;
+  /** The services whose running task conceals a word that no variable is known to have filled. */
+  readonly concealedLiterals?: readonly string[] | undefined;
   /** The `pathSources` of earlier releases. */
   readonly earlierPathSources?: Readonly<Record<string, readonly string[] | null>> | null | undefined;
   /** Whether a service is replaced on request. */
@@ -219,7 +222,7 @@ export interface GroupData {
 }
 
 /** The conversion of a whole Compose file. Its mutable sets and maps collect the results. */
-export interface ProjectContext extends StackOptions {
+export interface ProjectContext extends StackOptions, MarkedFiles {
   readonly namespace: string;
   readonly volumes: 'docker' | 'host';
   readonly createsVolumes: boolean;
@@ -263,3 +266,9 @@ export const earlierSourceOf = (
   target: string,
   { earlier, serviceName }: Pick<ServiceContext, 'earlier' | 'serviceName'>,
 ): string => earlier?.get(serviceName)?.binds.get(normalizedTarget(target)) ?? '';
+
+/** A second reading of a project's files, in which the concealed keys have marks instead of interpolated values. */
+export interface MarkedFiles {
+  readonly marked: ComposeFile;
+  readonly marks: Marks;
+}

@@ -49,11 +49,13 @@ export function convertService(service: ComposeService, conversion: ServiceConte
   checkKeepsRestarts(service, conversion);
   const environment = new ServiceEnvironment(service, conversion);
   const container = [...imageOf(service, conversion), ...containerOf(service, conversion, environment)];
-  const labels = environment.concealValues(labelsOf(service), [
-    section['labels'],
-    mappingOf(section['deploy'])['labels'],
-  ]);
-  const check = checkOf(service, environment);
+  const before = conversion.earlier?.get(name)?.task;
+  const labels = environment.concealValues(
+    labelsOf(service),
+    (own) => [own['labels'], mappingOf(own['deploy'])['labels'], service.backendUrls],
+    before?.Config?.['labels'],
+  );
+  const check = checkOf(service, environment, before);
   const backup = backupBlock(conversion, environment);
   const files = mountedFiles(service, conversion);
   const gpus = gpusOf(section, conversion);
@@ -137,13 +139,17 @@ function imageOf(
 
 function commandOf(
   service: YamlMapping,
-  { remark }: ServiceContext,
+  { remark, earlier, serviceName }: ServiceContext,
   environment: ServiceEnvironment,
 ): HclNode[] {
-  const entrypoint = environment.conceal(commandWords(service['entrypoint']), service['entrypoint']);
-  const words = environment.conceal(commandWords(service['command']), service['command']);
   const isCleared = (key: string): boolean =>
     service[key] !== undefined && service[key] !== null && commandWords(service[key]).join('') === '';
+  const before = earlier?.get(serviceName)?.task?.Config;
+  const entrypoint = environment.conceal((own) => commandWords(own['entrypoint']), before?.['entrypoint']);
+  const words = environment.conceal(
+    (own) => commandWords(own['command']),
+    isCleared('entrypoint') ? before?.['entrypoint'] : [before?.['command'], before?.['args']],
+  );
   // The command replaces the image's entrypoint, which also works on clients that ignore `entrypoint = []`.
   if (isCleared('entrypoint') && words.length > 0) return [...attribute('entrypoint', words)];
   for (const key of ['entrypoint', 'command'].filter(isCleared))
@@ -262,7 +268,8 @@ function loggingOf(
   const { driver, options } = mappingOf(section['logging']);
   if (driver === undefined && options === undefined) return [];
   const type = scalarString(driver) ?? 'json-file';
-  const before = JSON.stringify(earlier?.get(name)?.task?.Config?.['logging'] ?? '');
+  const running = earlier?.get(name)?.task?.Config?.['logging'];
+  const before = JSON.stringify(running ?? '');
   // Docker's log files are only a buffer, so their size is not worth a setting of the node, unless that has allowed it.
   const kept = Object.entries(stringMap(options)).filter(([key, value]) => {
     const isTooLarge =
@@ -275,7 +282,14 @@ function loggingOf(
   });
   const body = [
     ...attribute('type', type),
-    ...attribute('config', environment.concealValues(Object.fromEntries(kept), section['logging'])),
+    ...attribute(
+      'config',
+      environment.concealValues(
+        Object.fromEntries(kept),
+        (own) => [mappingOf(own['logging'])['options']],
+        running,
+      ),
+    ),
   ];
   return [block('logging', [], body)];
 }

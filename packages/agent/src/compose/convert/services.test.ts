@@ -256,15 +256,16 @@ test('the environment and interpolated values stay out of the job and the notes'
   assert.ok(result.tasks.every(({ Templates }) => Templates?.every(({ ErrMissingKey }) => ErrMissingKey)));
 });
 
-test('a literal password that Serai 0.3.0 kept out of the job stays out', () => {
-  const stored = new Map([
-    ['a__COMPOSE_SECRET', 'hunter1'],
-    ['a__COMPOSE_SA_PASSWORD', 'hunter2'],
+test('a literal password that an earlier release kept out of the job stays out, wherever it moves', () => {
+  const Config = { command: 'run', args: ['-a', '${COMPOSE_SECRET}', '--as=${COMPOSE_SA_PASSWORD}'] };
+  const earlier = new Map([['a', { task: { Config } as never, node: undefined, binds: new Map() }]]);
+  const services = { a: { command: 'run --as=hunter2 -a hunter1' } };
+  assert.deepEqual(convert(services, {}, { earlier, concealedLiterals: ['a'] }).tasks[0]?.Config?.['args'], [
+    '${COMPOSE_SECRET}',
+    '-a',
+    '${COMPOSE_SECRET_2}',
   ]);
-  assert.doesNotMatch(
-    convert({ a: { command: 'run -a hunter1 --as=hunter2' } }, {}, { stored }).hcl,
-    /hunter/,
-  );
+  assert.match(convert(services, {}, { earlier }).hcl, /hunter1/);
 });
 
 test('any value of the environment reaches the variable unchanged', () => {
@@ -280,8 +281,8 @@ test('any value of the environment reaches the variable unchanged', () => {
 
 test('an item keeps its owner when services are added, removed or reordered', () => {
   const all = Object.entries({
-    shop: { environment: { TOKEN: 'of-shop' }, command: ['run', '--as=of-shop'] },
-    billing: { environment: { TOKEN: 'of-billing' }, command: ['run', '--as=of-billing'] },
+    shop: { environment: { TOKEN: 'of-shop' }, command: ['run', '--as=${A:-of-shop}'] },
+    billing: { environment: { TOKEN: 'of-billing' }, command: ['run', '--as=${B:-of-billing}'] },
     'my-db': { environment: { TOKEN: 'of-dash' }, secrets: ['TOKEN', 'a-b'] },
     my_db: { environment: { TOKEN: 'of-underscore' }, secrets: ['a_b'], configs: ['TOKEN'] },
   });

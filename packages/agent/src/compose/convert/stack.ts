@@ -28,6 +28,7 @@ import { processSettingsOf } from './service.ts';
 import type {
   ComposeBuild,
   ComposeService,
+  MarkedFiles,
   ProcessSettings,
   ProjectContext,
   StackOptions,
@@ -124,7 +125,7 @@ export const releaseOptionsOf = ({
 /** Converts a Compose file to a job file. @throws AppError `invalid` that names the services that cannot be converted */
 export function convertStack(
   given: ComposeFile,
-  options: StackOptions,
+  options: StackOptions & MarkedFiles,
 ): Omit<ConvertedStack, 'variableNames' | 'spans' | 'fixedVariables' | 'values' | 'clusterValues'> & {
   readonly variable: ComposeSecrets;
 } {
@@ -215,7 +216,7 @@ function imagePlatformsOf(services: readonly ComposeService[]): Map<string, stri
 }
 
 function projectContext(
-  options: StackOptions,
+  options: StackOptions & MarkedFiles,
   parts: Pick<ProjectContext, 'file' | 'services' | 'findings' | 'type'>,
 ): ProjectContext {
   const declared = {
@@ -231,7 +232,7 @@ function projectContext(
     namespace: options.namespace ?? 'default',
     volumes: isService ? (options.volumes ?? 'docker') : 'docker',
     createsVolumes: isService && (options.createsVolumes ?? true),
-    secrets: new ComposeSecrets(options.job, declared, options.stored),
+    secrets: new ComposeSecrets(options.job, declared),
     writers: writersOf(parts.services, { ...options, file: parts.file }),
     contents: declaredContents(parts.services, { ...options, file: parts.file }),
     pathSources: new Map(),

@@ -73,7 +73,7 @@ export function parseEnvFile(
       onUse?.(key);
       // A bare name takes its value from the environment.
       const value = Object.hasOwn(known, key) ? known[key] : undefined;
-      if (value !== undefined) set(key, value);
+      if (value !== undefined) set(key, mark?.({ name: key, text: value, isIndirect: false }) ?? value);
       continue;
     }
     const quote = rest[0];

@@ -35,7 +35,6 @@ export interface Inspection extends ExistingProject {
   readonly namespace: string;
   readonly record: Project | undefined;
   readonly allocs: readonly AllocListStub[];
-  /** The project's variable with the values that the files had, by which the conversion recognizes passwords. */
   readonly variable: Pick<Variable, 'Items'> | undefined;
   /** Whether the token may not read that variable. */
   readonly isVariableDenied: boolean;
@@ -87,7 +86,7 @@ export async function inspectProject(
   };
 
   const path = projectVariablePath(id);
-  const reading = client.value(routes.variables.get, { params: { path }, query: { unedited: true } });
+  const reading = client.value(routes.variables.get, { params: { path } });
   const found = unlessStatus([404], reading).then((variable) => ({ variable }));
   const stored = await unlessStatus([403], found);
 

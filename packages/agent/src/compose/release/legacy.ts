@@ -2,8 +2,7 @@
 // What `compose up` does differently for a project that Serai 0.3.0 released.
 
 import { type Job, routes, type Task } from '@serai/api';
-import { AppError } from '#base';
-import { hasSharedGroups, legacyVolumeName, type Mount, projectMounts, tasksOf } from '#model';
+import { hasSharedGroups, legacyVolumeName, type Mount, projectMounts } from '#model';
 import type { ComposeSession } from './session.ts';
 import { stopComposeJob } from './stop.ts';
 
@@ -22,19 +21,4 @@ export const strayVolumeNames = (job: Job | undefined): Set<string> =>
 export function isLegacyReadOnlyBind(job: Job | undefined, task: Task, { source, target }: Mount): boolean {
   const binds = hasSharedGroups(job) ? [task.Config?.['volumes'] ?? []].flat().map(String) : [];
   return binds.some((bind) => /^\/.*[:,]ro(,|$)/.test(bind) && bind.startsWith(`${source}:${target}:`));
-}
-
-/**
- * Checks a release by a token that may not read the project's variable. Only that tells which arguments are secret in a
- * job of Serai 0.3.0. @throws AppError `denied` if such a job reads it
- */
-export function checkLegacySecrets(job: Job | undefined): void {
-  if (!job || !hasSharedGroups(job)) return;
-  if (
-    tasksOf(job).some(({ Templates }) => Templates?.some(({ EmbeddedTmpl }) => /nomadVar/.test(EmbeddedTmpl)))
-  )
-    throw new AppError(
-      'denied',
-      `the token needs "read" on the variable nomad/jobs/${job.ID}, to keep the project's secrets out of its job`,
-    );
 }

@@ -172,10 +172,6 @@ test('a token that may not read the variable puts no value into the job', () => 
   const spaced = plan({ web: { image: 'web:1', environment: { 'A B': 'HUSH' } } });
   assert.doesNotMatch(spaced.hcl, /HUSH/);
   assert.equal(spaced.findings[0]?.kind, 'error');
-
-  const Tasks = [{ Name: 'web', Templates: [{ EmbeddedTmpl: '{{ with nomadVar "nomad/jobs/shop" }}' }] }];
-  const older = { Meta: { compose_project: 'shop' }, TaskGroups: [{ Name: 'web', Count: 1, Tasks }] };
-  assert.throws(() => plan({ web: { image: 'web:1' } }, { ...denied, job: older }), /the project's secrets/);
 });
 
 test('the command for a missing secret keeps the other items and names the namespace', () => {

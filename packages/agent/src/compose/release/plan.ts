@@ -24,7 +24,7 @@ import { type ComposeJob, composeJobOf, securityRiskOf } from './converted-job.t
 import { dockerVolumesOf } from './data-mounts.ts';
 import { hasData, type ImageSources, isLatestTag, isPullRequested } from './image-sources.ts';
 import type { Inspection } from './inspect.ts';
-import { checkLegacySecrets, isLegacyReadOnlyBind, strayVolumeNames } from './legacy.ts';
+import { isLegacyReadOnlyBind, strayVolumeNames } from './legacy.ts';
 import { privilegesLostByMigration, scaledDownByMigration } from './migration-changes.ts';
 import { variableItems } from './secrets.ts';
 
@@ -70,9 +70,7 @@ export function planRelease(
   inspection: ConversionInput & { readonly imageSources?: ImageSources },
   converted: ConvertedRelease = convertRelease(inspection),
 ): ReleasePlan {
-  const { job: previous } = inspection;
   const { job, stack } = converted;
-  if (inspection.isVariableDenied) checkLegacySecrets(previous);
   const items = variableItems(stack, inspection);
   if (stack.unpinned.length > 0)
     throw new AppError(
@@ -188,6 +186,9 @@ function optionsOf(inspection: Inspection): ComposeProject {
     isRecreated: (name) => request.recreated?.length === 0 || Boolean(request.recreated?.includes(name)),
     otherWriters: inspection.otherWriters,
     namespaceVolumes: inspection.namespaceVolumes,
+    concealedLiterals: inspection.record?.Environment?.flatMap(
+      ({ IsLiteralWord, Services }) => (IsLiteralWord && Services) || [],
+    ),
     stored: new Map(Object.entries(inspection.variable?.Items ?? {})),
     anonymousVolumes: volumes === 'docker' ? knownAnonymousVolumes(inspection) : [],
   };

@@ -42,11 +42,7 @@ export const variableHandlers: HandlersOf<typeof routes.variables> = {
     const args = { ...call.read(), Path: call.params.path };
     const reply = await call.services.rpc.call(
       Variables_Read,
-      {
-        ...args,
-        ...(call.query.unedited && { Unedited: true }),
-        ...(call.query.by_name && { ByName: true }),
-      },
+      call.query.by_name ? { ...args, ByName: true } : args,
       call,
     );
     if (!reply.Data) throw notFound(reply, 'variable not found');

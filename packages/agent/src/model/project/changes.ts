@@ -11,6 +11,7 @@ import { tasksUpdated } from '../tasks-updated.ts';
 import { itemUses } from './bindings.ts';
 import { changedMounts } from './mounts.ts';
 import { withCounts } from './project.ts';
+import { isPositionalItem } from './spans.ts';
 import { isStoppedGroup } from './stops.ts';
 
 /** Number of characters that the description of one service's changes keeps. */
@@ -101,9 +102,12 @@ function* describeServiceChanges(a: Service, b: Service): Generator<string> {
   else if (a.pin && b.pin && a.pin !== b.pin) yield 'new image';
   if (differs(({ task }) => task.Artifacts)) yield 'new files';
   if (differs(({ task }) => [task.Config?.['command'], task.Config?.['args']])) yield 'new command';
-  for (const name of new Set([...b.values.keys(), ...a.values.keys()]))
-    if (a.values.get(name) !== b.values.get(name))
-      yield `${name} ${!a.values.has(name) ? 'added' : b.values.has(name) ? 'changed' : 'removed'}`;
+  const names = [...new Set([...b.values.keys(), ...a.values.keys()])];
+  const differing = names.filter((name) => a.values.get(name) !== b.values.get(name));
+  const isGenerated = (name: string): boolean => isPositionalItem(`__${name}`);
+  if (differing.some(isGenerated)) yield 'a value in a command or label changed';
+  for (const name of differing.filter((each) => !isGenerated(each)))
+    yield `${name} ${!a.values.has(name) ? 'added' : b.values.has(name) ? 'changed' : 'removed'}`;
   if (differs(({ task }) => task.Healthcheck ?? null))
     yield `health check timing ${!a.task.Healthcheck ? 'added' : b.task.Healthcheck ? 'changed' : 'removed'}`;
   const changed = Object.entries(settingsByKind(a)).filter(

@@ -239,14 +239,6 @@ test('an item keeps its value when the files rename its source', async (t) => {
 for (const traces of [true, false]) {
   const by = traces ? 'this CLI' : 'the CLI of 0.5.0';
 
-  test(`no rotation changes the literal text of a backup command from ${by}`, async (t) => {
-    const { up, set, reads } = await start(t, 'PW=postgres');
-    const data = { 'x-serai-backup': { dump_command: 'pg_dump -U postgres', restore_command: 'load' } };
-    await up({ web: { ...app, volumes: ['data:/data'] } }, { top: { volumes: { data } }, traces });
-    await (traces ? set({ PW: 'strong' }) : assert.rejects(set({ PW: 'strong' }), /backup command/));
-    await reads('postgres');
-  });
-
   test(`a service that a rollback brings back from ${by} gets the new value`, async (t) => {
     const { up, set, rollback, reads } = await start(t, 'PW=leaked');
     await up({ web: app, worker: app }, { traces });
@@ -526,4 +518,23 @@ test('no generated name is listed, and a build gets no stand-in and stores no se
     convert({ web: { image: undefined, build: { secrets: ['npm'] } } }, top).Options.Values,
     undefined,
   );
+});
+
+test('no rotation changes the literal text of a backup command', async (t) => {
+  const { cluster, up, set, reads } = await start(t, 'PW=postgres');
+  const data = { 'x-serai-backup': { dump_command: 'pg_dump -U postgres -p$PW', restore_command: 'load' } };
+  await up({ web: { ...app, volumes: ['data:/data'] } }, { top: { volumes: { data } } });
+  await set({ PW: 'strong' });
+  await reads('strong');
+  const { Backup } = must(cluster.job(JobID).TaskGroups?.[0]?.Tasks?.[0], 'task');
+  assert.deepEqual(Backup?.DumpCommand, ['pg_dump', '-U', 'postgres', '-p${PW}']);
+});
+
+test('a project says which services conceal a word that no name has filled', async (t) => {
+  const { project, up } = await start(t, 'PW=secret');
+  const literals = async () => (await project.get()).Environment?.map(({ IsLiteralWord }) => IsLiteralWord);
+  await up({ web: { command: 'run $PW' } }, { traces: false });
+  assert.deepEqual(await literals(), [true]);
+  await up({ web: { command: 'run $PW' } });
+  assert.deepEqual(await literals(), [undefined]);
 });

@@ -2,14 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import {
-  Job_BatchDeregister,
-  Job_Revert,
-  Project_Down,
-  Project_Release,
-  Project_Rollback,
-  Variables_Read,
-} from '@serai/api';
+import { Job_BatchDeregister, Job_Revert, Project_Down, Project_Release, Project_Rollback } from '@serai/api';
 import { mockProjectJob, TestCluster, TestProject } from '#testing';
 
 const JobID = 'shop';
@@ -70,24 +63,13 @@ test('a rollback and a revert keep a rotated external secret', async (t) => {
   assert.equal(await project.running(), 'two:rotated');
 });
 
-test("another job's task reads the edited value, and a conversion only the files' arguments", async (t) => {
+test("another job's task reads the edited value", async (t) => {
   const { cluster, project } = await start(t);
   await project.release('one');
   await cluster.run({ ...mockProjectJob('one'), ID: 'backup', Meta: null });
   await project.patch({ web__KEY: 'b' });
   await project.idle();
   assert.deepEqual(await project.items('task', 'backup'), { web__KEY: 'b' });
-  assert.deepEqual(
-    (await cluster.call(Variables_Read, { Path: 'nomad/jobs/shop', Unedited: true })).Data?.Items,
-    { web__KEY: 'b' },
-  );
-  const key = 'web__COMPOSE_SECRET';
-  await project.ends(
-    cluster.call(Project_Release, { Job: mockProjectJob('one', { key }), Items: { [key]: 'a' } }),
-  );
-  await project.patch({ [key]: 'b' });
-  const { Data } = await cluster.call(Variables_Read, { Path: 'nomad/jobs/shop', Unedited: true });
-  assert.equal(Data?.Items?.[key], 'a');
 });
 
 test('a handwritten template sees an edit, which the next release keeps', async (t) => {

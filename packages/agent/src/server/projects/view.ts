@@ -196,6 +196,9 @@ function environmentOf(
   const ofFiles = new Map(project.FileKeys);
   const path = projectVariablePath(job.ID);
   const mayRead = guard.allows({ on: 'variable', namespace: job.Namespace, path, capability: 'read' });
+  const isLiteralWord = (key: string): boolean =>
+    /__COMPOSE_(?!DOLLAR)/.test(key) &&
+    values.filled(values.keyOf(key)).spans.every(({ Start, End }) => Start === End);
   const visible: ProjectItem[] = [...new Set([...uses.keys(), ...(mayRead ? values.view().keys() : [])])]
     .sort()
     .map((Key) => ({
@@ -204,6 +207,7 @@ function environmentOf(
       Services: [...new Set(uses.get(Key)?.map(({ service }) => service))],
       State: !uses.has(Key) ? 'unused' : pending.has(Key) ? 'pending' : 'live',
       IsEdited: uses.has(Key) && (pending.has(Key) || (kept.has(Key) && kept.get(Key) !== ofFiles.get(Key))),
+      ...(isLiteralWord(Key) && { IsLiteralWord: true }),
     }));
 
   const fixed = currentRelease(project)?.Inputs.Fixed ?? [];

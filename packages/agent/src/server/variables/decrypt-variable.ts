@@ -28,17 +28,12 @@ export function visibleVariable(
   context: VariableContext,
   state: StateReader,
   row: VariableRow,
-  { Unedited, ByName, isTask }: Partial<Record<'Unedited' | 'ByName' | 'isTask', boolean>> = {},
+  { ByName, isTask }: Partial<Record<'ByName' | 'isTask', boolean>> = {},
 ): Variable {
   const project = projectOfVariable(state, row);
   if (!project) return decryptVariable(context, row);
   const values = new ProjectValues(context, state, project);
   const items = ByName ? valuesByName(projectJob(state, project), project, values) : values.view();
   if (isTask) for (const [alias, value] of aliasItems(project, items)) items.set(alias, value);
-  for (const [name, key] of Unedited ? (project.FileKeys ?? []) : []) {
-    const value = values.stored.get(key);
-    // A conversion needs only the items that stand for arguments.
-    if (value !== undefined && items.has(name) && name.includes('__COMPOSE_')) items.set(name, value);
-  }
   return make(Variable, { ...variableMetadata(row), Items: Object.fromEntries(items) });
 }

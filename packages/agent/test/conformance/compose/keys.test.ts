@@ -234,5 +234,5 @@ test('a value of .env reaches the job only through a public key, or with a warni
       warned.add(path);
     }
   }
-  assert.deepEqual([...warned], ['services.*.label_file', 'volumes.*.driver_opts', 'volumes.*.labels']);
+  assert.deepEqual([...warned], ['volumes.*.driver_opts', 'volumes.*.labels']);
 });

@@ -84,11 +84,11 @@ file are left out. It needs "read" on the project's variable.`,
     const selected = await selectedComposeJob(context, flags);
     const project = await readProject(selected);
     const values = await readValues(selected, project);
-    const lines = (project.EnvNames ?? []).flatMap(({ Name, IsVariable }) => {
+    for (const { Name } of project.EnvNames?.filter(({ IsVariable }) => IsVariable) ?? []) {
       const value = values.get(Name);
-      return IsVariable && value !== undefined ? envFileLine(Name, value) : [];
-    });
-    await context.ui.write(lines.join(''));
+      if (value === undefined) context.ui.warn(`${Name} is left out: no release has stored a value for it`);
+      else await context.ui.write(envFileLine(Name, value));
+    }
     return 0;
   },
 });

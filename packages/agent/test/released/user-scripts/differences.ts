@@ -9,6 +9,10 @@ export const differences: Readonly<Record<string, { readonly today: Outcome; rea
     today: ['exit 1'],
     reason: "`compose up -d` prints its operation's ID. The evaluation's was never documented.",
   },
+  'deploy-missing-env-file': {
+    today: ['API_KEY=first-key', 'exit 0'],
+    reason: 'A release takes the values that its files lack from the cluster.',
+  },
   'deploy-same-volume-name': {
     today: ['exit 1'],
     reason: "A second project can't write to another's volume unless it asks for that.",

@@ -150,7 +150,7 @@ test('a job whose route no ingress serves is stored, and the command exits with 
 
   const directory = await mkdtemp(join(tmpdir(), 'serai-apply-'));
   t.after(() => rm(directory, { recursive: true }));
-  await writeFile(join(directory, 'web.nomad.hcl'), job('ingress.host=a.test').file);
+  await writeFile(join(directory, 'web.nomad.hcl'), job('ingress.host=a.test').file ?? '');
   assert.match(await run(`apply -detach ${directory}`), /^[12] .*Not in effect.*1 unchanged/s);
 });
 
@@ -164,6 +164,10 @@ test('a namespace file that drops a restriction needs consent', async (t) => {
   assert.match(await apply({ file: open }), /^1 .*it no longer denies the task drivers raw_exec.*pass -yes/s);
   assert.match(await run('namespace apply -yes -', { file: open }), /^0 .*no longer denies/s);
   assert.match(await apply({ file: open }), /^0 Successfully/);
+
+  const granting = (line: string): Input => ({ file: `${open}capabilities {\n${line}\n}\n` });
+  assert.match(await apply(granting('allowed_users = ["postgres"]')), /^1 .*tasks as postgres.*pass -yes/s);
+  assert.match(await apply(granting('enabled_task_drivers = ["*", "raw_exec"]')), /^1 .*may run raw_exec/s);
 });
 
 test('a token that may only write Sentinel policies gets the same guard', async (t) => {

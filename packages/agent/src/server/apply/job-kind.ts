@@ -170,13 +170,19 @@ function afterEarlierSteps({
   jobs,
 }: Planning): Parameters<typeof admitSpecification>[0] {
   const state = context.store.snapshot();
-  const planned: Pick<StateSnapshot, 'namespace' | 'job'> = {
+  const planned: Pick<StateSnapshot, 'namespace' | 'job' | 'jobs'> = {
     namespace: (name) => namespaces.get(name) ?? state.namespace(name),
     job: (namespace, id) => jobs.get(`${namespace}/${id}`) ?? state.job(namespace, id),
+    *jobs(options = {}) {
+      for (const job of state.jobs(options)) if (!jobs.has(`${job.Namespace}/${job.ID}`)) yield job;
+      for (const job of jobs.values())
+        if ((options.namespace ?? job.Namespace) === job.Namespace && job.ID.startsWith(options.prefix ?? ''))
+          yield job;
+    },
   };
   const view = new Proxy(state, {
     get: (target, key) => {
-      const value: unknown = Reflect.get(key === 'namespace' || key === 'job' ? planned : target, key);
+      const value: unknown = Reflect.get(Object.hasOwn(planned, key) ? planned : target, key);
       return typeof value === 'function' ? value.bind(target) : value;
     },
   });

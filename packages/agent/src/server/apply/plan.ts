@@ -3,8 +3,9 @@
 
 import type { ApplyObject, ApplyRequest, UndeployedJob } from '@serai/api';
 import { AppError } from '#base';
+import { isPartlyInEffect } from '#model';
 import { type AppliedObjectRow, appliedObjectId, appliedObjectKey, type StateReader } from '#state';
-import { unservedRouteWarnings } from '../admission/rules/ingress.ts';
+import { checkIngress } from '../admission/rules/ingress.ts';
 import { intentionKind, namespaceKind, policyKind } from './access-kinds.ts';
 import { jobKind } from './job-kind.ts';
 import {
@@ -115,9 +116,9 @@ export async function planApply(request: ApplyRequest, planning: Planning): Prom
       const difference = await object.compare({ record, hasRun });
       if (!difference) {
         const job = Kind === 'job' ? state.job(Namespace, ID) : undefined;
-        const unserved =
-          job?.Stop === false ? unservedRouteWarnings(job, { state, keyring: planning.context.keyring }) : [];
-        warnings.push(...unserved.map((text) => `${Path}: ${text}`));
+        const cluster = { state, keyring: planning.context.keyring };
+        const found = job?.Stop === false ? checkIngress(job, cluster).warnings : [];
+        warnings.push(...found.filter(isPartlyInEffect).map((text) => `${Path}: ${text}`));
         return;
       }
       if (!request.DryRun) difference.authorize?.();

@@ -658,3 +658,14 @@ test('a route that no ingress serves is marked as not in effect, unless its tags
     assert.doesNotMatch(await plan(job), /Not in effect/, 'the stored job has it too');
   }
 });
+
+test('a revert opens no path past a guard that another job has added since', async (t) => {
+  const { cluster, plan } = await start(t);
+  const open = jobWith('a', ['ingress.host=g.test', 'ingress.path=/index.html']);
+  await cluster.register(open);
+  await cluster.register(jobWith('a', ['ingress.host=other.test']));
+  await cluster.register(jobWith('b', ['ingress.host=g.test', 'ingress.allow=10.0.0.0/8']));
+  await assert.rejects(plan(open), /is open to everybody/);
+  const revert = cluster.call(Job_Revert, { JobID: 'a', JobVersion: 0, Namespace: open.Namespace });
+  await assert.rejects(revert, /is open to everybody/);
+});

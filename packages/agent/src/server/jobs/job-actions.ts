@@ -3,13 +3,13 @@
 
 import { type Job, Job_Evaluate, Job_Revert, Job_Stable } from '@serai/api';
 import { AppError, rejected500 } from '#base';
-import { isParameterized, isPeriodic, isProjectJob, withRevertedRelease } from '#model';
+import { isParameterized, isPartlyInEffect, isPeriodic, isProjectJob, withRevertedRelease } from '#model';
 import { type StateReader, setStable, upsertEvals, upsertJob, withDirectScope } from '#state';
 import { admitDerivedJob, withVaultLogins } from '../admission/admission.ts';
 import { checkMigrationSurvives } from '../admission/project-jobs.ts';
 import { checkRegistrationAllowed } from '../admission/requests.ts';
 import { rerunErrors } from '../admission/rerun.ts';
-import { unservedRouteWarnings } from '../admission/rules/ingress.ts';
+import { checkIngress } from '../admission/rules/ingress.ts';
 import { lookUpVaultTokens } from '../admission/vault-token-lookup.ts';
 import type { AccessGuard } from '../authz/guard.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
@@ -91,12 +91,15 @@ async function revert(
     const target = withVaultLogins(context, values ? withClusterValues(tx, earlier, values) : earlier);
     checkMigrationSurvives(tx, tx.job(namespace, args.JobID), target);
     admitDerivedJob(context, tx, { job: target, submitter, vaultLookups });
+    // Another job may have taken or guarded its hosts since.
+    const ingress = checkIngress(target, { state: tx, keyring: context.keyring });
+    if (ingress.errors.length > 0) throw new AppError('conflict', ingress.errors.join('\n'));
     const evals = jobNeedsEvaluation(target)
       ? [jobEvaluation(target, { triggeredBy: 'job-register' }, at)]
       : [];
     const warnings = [
       ...(values ? keptValueNotes(tx, target, values) : []),
-      ...unservedRouteWarnings(target, { state: tx, keyring: context.keyring }),
+      ...ingress.warnings.filter(isPartlyInEffect),
     ];
     const job = upsertJob(tx, {
       job: {

@@ -498,6 +498,14 @@ test('one apply separates two jobs and denies their connection, and renames a jo
 
   assert.equal((await apply([inNetwork('web2', 'web', 'front'), db, denial], { Prune: true })).Error, '');
   assert.deepEqual([cluster.job('web').Stop, cluster.job('web2').Stop], [true, false]);
+
+  const database = (ID: string): ApplyObject => {
+    const object = inNetwork(ID, 'pg', 'back');
+    const { TaskGroups } = object.Spec as { TaskGroups: object[] };
+    return { ...object, Spec: { ID, TaskGroups: [{ ...TaskGroups[0], EphemeralDisk: { Sticky: true } }] } };
+  };
+  await assert.rejects(apply([database('one'), database('two')]), /job "one" also has the name "pg"/);
+  assert.equal(cluster.state.job('default', 'one'), undefined);
 });
 
 test('a directory changes what a Git source declares only while that is paused', async (t) => {

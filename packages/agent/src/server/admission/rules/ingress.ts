@@ -47,32 +47,29 @@ const verdicts = {
 export const ingressRule: AdmissionRule = {
   name: 'ingress',
   skipForDerivedJobs: true,
-  check: (job, cluster) => {
-    const found = [...findingsOf(job, cluster)];
-    const stored = found.some(({ kind }) => verdicts[kind].added !== verdicts[kind].stored)
-      ? cluster.state.job(job.Namespace, job.ID)
-      : undefined;
-    const known = new Set(stored && findingsOf(stored, cluster).map(({ text }) => text));
-    const texts = (verdict: Verdict): string[] => {
-      const own = found.filter(
-        ({ text, kind }) => verdicts[kind][known.has(text) ? 'stored' : 'added'] === verdict,
-      );
-      return [...new Set(own.map(({ text }) => text))].slice(0, maxIngressErrors);
-    };
-    return {
-      errors: texts('reject'),
-      warnings: [...texts('not-in-effect').map(notInEffect), ...texts('warn')],
-    };
-  },
+  check: checkIngress,
 };
 
 type Cluster = Pick<AdmissionInput, 'state' | 'keyring'>;
 
-/** Returns a warning for each route that no ingress serves, for a job that runs again or stays without being submitted. */
-export const unservedRouteWarnings = (job: Job, cluster: Cluster): string[] =>
-  [...findingsOf(job, cluster)]
-    .flatMap(({ kind, text }) => (verdicts[kind].stored === 'not-in-effect' ? notInEffect(text) : []))
-    .slice(0, maxIngressErrors);
+/** Applies the ingress rule to a job, which may also be a stored version. */
+export function checkIngress(job: Job, cluster: Cluster): Record<'errors' | 'warnings', string[]> {
+  const found = [...findingsOf(job, cluster)];
+  const stored = found.some(({ kind }) => verdicts[kind].added !== verdicts[kind].stored)
+    ? cluster.state.job(job.Namespace, job.ID)
+    : undefined;
+  const known = new Set(stored && findingsOf(stored, cluster).map(({ text }) => text));
+  const texts = (verdict: Verdict): string[] => {
+    const own = found.filter(
+      ({ text, kind }) => verdicts[kind][known.has(text) ? 'stored' : 'added'] === verdict,
+    );
+    return [...new Set(own.map(({ text }) => text))].slice(0, maxIngressErrors);
+  };
+  return {
+    errors: texts('reject'),
+    warnings: [...texts('not-in-effect').map(notInEffect), ...texts('warn')],
+  };
+}
 
 function* findingsOf(job: Job, { state, keyring }: Cluster): Generator<Finding> {
   const settings = ingressSettingsRow(state).Settings;

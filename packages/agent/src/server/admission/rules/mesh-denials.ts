@@ -13,7 +13,10 @@ export const meshDenialsRule: AdmissionRule = {
     const isOwn = ({ namespace }: { readonly namespace: string }): boolean => namespace === job.Namespace;
     const errors = enforcedDenials(state, (side) => isOwn(side) && names.has(side.name))
       .flatMap((denial) => unenforcedDenials(state, denial, isOwn, job))
-      .map((problem) => `a mesh denial would no longer be enforced: ${problem}, or delete the denial`);
+      .map(
+        (problem) =>
+          `a mesh denial would no longer be enforced: ${problem}, or delete the denial first, in a change of its own`,
+      );
     return { errors };
   },
 };

@@ -30,7 +30,7 @@ export const sharedClusterNameRule: AdmissionRule = {
       for (const theirs of declaredClusterNames(other)) {
         const ours = own.get(keyOf(theirs));
         if (!ours) continue;
-        const text = `job ${JSON.stringify(other.ID)} also has the name "${ours.name}" in network "${ours.network}", so connections to it reach both jobs: rename it, or give the jobs different networks`;
+        const text = `job ${JSON.stringify(other.ID)} also has the name "${ours.name}" in network "${ours.network}", so connections to it reach both jobs: rename it, give the jobs different networks, or stop that job first`;
         const splitsData = isDataStore(ours.group) || isDataStore(theirs.group);
         (splitsData && !known.has(keyOf(ours)) ? errors : warnings).add(text);
       }

@@ -268,6 +268,12 @@ function ofNamespace(before: Namespace | undefined, after: Namespace): string[] 
   });
   if (grantsRawExec(before) && !after.Capabilities?.EnabledTaskDrivers?.length)
     lifted.push('it loses its grant of raw_exec, which enabled_task_drivers must name');
+  if (!before.Capabilities?.EnabledTaskDrivers?.length && grantsRawExec(after))
+    lifted.push('its tenants may run raw_exec');
+  const users = after.Capabilities?.AllowedUsers?.filter(
+    (name) => !before.Capabilities?.AllowedUsers?.includes(name),
+  );
+  if (users?.length) lifted.push(`its tenants may also run tasks as ${users.join(', ')}`);
   if (before.Quota && !after.Quota) lifted.unshift(`it loses the quota ${before.Quota}`);
   return [...lifted, ...ofDefaultPool(before.NodePoolConfiguration, after.NodePoolConfiguration)];
 }

@@ -83,7 +83,7 @@ describe('machines over SSH', { skip: skipWithoutMachines() || withoutShipped },
     await site.killAt('m2: installing Serai', add());
     await site.killAt('m2: joining', add());
     assert.match(await site.run(`serai machine add -server ${options} m3`, 1), /created a cluster on m1/);
-    assert.match(await site.run(add()), /m3: WARNING: it cannot run containers/);
+    assert.match(await site.run(add(), 2), /m3: it cannot run containers/);
 
     assert.match(await site.run('serai operator autopilot health'), /FailureTolerance\W+1/);
     assert.equal((await site.run('serai node status')).match(/ ready/g)?.length, 3);
@@ -146,6 +146,6 @@ describe('machines over SSH', { skip: skipWithoutMachines() || withoutShipped },
 
     await m3.until('journalctl -u serai', /restarting and rejoining/);
     await m3.ok('serai reset -yes');
-    assert.match(await site.run(add()), /m3: joining/);
+    assert.match(await site.run(add(), 2), /m3: joining/);
   });
 });

@@ -51,7 +51,7 @@ export async function resetDataDirectory(
       path: made.path,
     }));
     const kept = [record, ...context.staticVolumes, ...volumes.map(({ path }) => path)].map(realPath);
-    await stopOrphanedTasks(context);
+    await stopOrphanedTasks(context, { isFinal: true });
     for (const name of stateDirectories) await deleteDirectory(realPath(join(dataDir, name)), kept, context);
     for (const name of stateFiles) await new SafeDir(dataDir).remove(name, { recursive: true });
     return volumes;

@@ -13,6 +13,7 @@ import {
   nodeIdOf,
   OrphanReaper,
   parseCpuInfo,
+  removeKeptTasks,
 } from '#client';
 import { DeviceDetector, DriverRegistry, namespaceManagerOf, type PushedImages } from '#drivers';
 import { type ConfigProblem, DriverConfigError } from '#model';
@@ -117,8 +118,14 @@ function registryOf(
 /** The ingress, mesh and DNS proxies, which outlive the agent, by their paths in the data directory. */
 const proxyDirectories = ['client/ingress', 'client/mesh/proxy', 'resolvers/proxy'];
 
-/** Stops the tasks and proxies that a stopped agent left in its data directory, and returns the number of tasks. */
-export async function stopOrphanedTasks({ dataDir, clock, log }: TaskDriverContext): Promise<number> {
+/**
+ * Stops the tasks and proxies that a stopped agent left in its data directory, and returns the number of tasks. With
+ * `isFinal`, the node will not run again, so the containers of Compose services are removed too.
+ */
+export async function stopOrphanedTasks(
+  { dataDir, clock, log }: TaskDriverContext,
+  { isFinal = false } = {},
+): Promise<number> {
   for (const path of proxyDirectories) {
     const keeper = new KeeperDirectory(join(dataDir, path), clock);
     await keeper.quit();
@@ -130,7 +137,11 @@ export async function stopOrphanedTasks({ dataDir, clock, log }: TaskDriverConte
   const supervisor = supervisorOf({ dataDir, clock, log });
   const drivers = registryOf({ plugins: {} }, supervisor, { dataDir, nodeId, clock, log });
   let count = await new OrphanReaper({ supervisor, log }).sweep(root, () => false);
+  const { kept } = drivers.get('docker');
+  for (const id of (await kept?.list()) ?? [])
+    count += (await kept?.stop(id, () => true).catch(() => 0)) ?? 0;
   await takeDownNetworks(dirname(root), drivers, log);
+  if (isFinal) await removeKeptTasks(kept);
   for (const name of drivers.names) count += (await drivers.get(name).sweep?.(() => false)) ?? 0;
   return count;
 }

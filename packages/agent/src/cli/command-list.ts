@@ -113,7 +113,7 @@ export const commandList: Readonly<Record<string, Group | string | readonly [str
   'compose ps': ['List the services of a Compose project', () => import('./commands/compose/ps.ts')],
   'compose pull': ['Pull newer images for the next release', () => import('./commands/compose/images.ts')],
   'compose restart': ['Restart services', () => import('./commands/compose/control.ts')],
-  'compose rm': ['Remove the containers of services', () => import('./commands/compose/control.ts')],
+  'compose rm': ['Remove the stopped containers of services', () => import('./commands/compose/control.ts')],
   'compose rollback': ['Go back to the previous release of a Compose project', () => import('./commands/compose/rollback.ts')],
   'compose run': ['Run a one-off command in a new container of a service', () => import('./commands/compose/run.ts')],
   'compose scale': ['Change the number of replicas of services', () => import('./commands/compose/scale.ts')],

@@ -6,6 +6,7 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type HostStats, hasCondition, type Node, type PostureTask } from '@serai/api';
 import { Lifecycle, type Logger, makeDirectory, must, Notifier, TaskSet } from '#base';
+import type { KeptTasks } from '#drivers';
 import type { NativeMeshTask } from '#mesh';
 import { wasResumed } from '#model';
 import { noDiagnostics, type Router } from '#rpc';
@@ -13,6 +14,7 @@ import { isMigrateToken } from '#secrets';
 import { ClientVaultConfig } from '#vault';
 import type { Allocs } from './allocs/allocs.ts';
 import { watchDisconnect } from './allocs/disconnect-stop.ts';
+import { collectKeptContainers, removeKeptTasks } from './allocs/kept-containers.ts';
 import { OrphanReaper } from './allocs/orphans.ts';
 import { secretsOnDiskFingerprinter } from './allocs/secrets-on-disk.ts';
 import { sweepLeftovers } from './allocs/sweep.ts';
@@ -167,7 +169,12 @@ export class Client {
     await this.#lifecycle.start('ingress', this.#ingress);
     await this.#lifecycle.start('alloc watcher', parts.watcher);
     await this.#lifecycle.start('collector', parts.collector);
-    const evictor = new Evictor(this.#options, { ...this.#deps, ...parts, host: this.#host });
+    const evictor = new Evictor(this.#options, {
+      ...this.#deps,
+      ...parts,
+      host: this.#host,
+      kept: this.#kept,
+    });
     await this.#lifecycle.start('disk pressure', evictor);
     await this.#lifecycle.start('statistics', parts.publisher);
     this.#lifecycle.onStop('client', () => this.#work.stop());
@@ -443,6 +450,17 @@ export class Client {
     const of = { ...this.#deps, orphans: this.#orphans, network: this.#network, mesh: this.#mesh };
     const where = { taskStateDir: this.#taskStateDir, isAllowed: this.#driverAllowed };
     this.#work.run('orphans', () => sweepLeftovers(allocs, { ...of, ...where }));
+    const kept = this.#kept;
+    if (!kept) return;
+    const node = { ...this.#running.identity, region: this.#options.region };
+    this.#work.run('kept containers', (signal) =>
+      collectKeptContainers({ ...this.#deps, log: this.#log, node, allocs, kept }, signal),
+    );
+  }
+
+  get #kept(): KeptTasks | undefined {
+    const { drivers } = this.#deps;
+    return drivers.names.includes('docker') ? drivers.get('docker').kept : undefined;
   }
 
   #buildNode(parts: Parts): Node {
@@ -475,8 +493,10 @@ export class Client {
   }
 
   async #stopAllocs(parts: Parts): Promise<void> {
-    if (this.#options.destroyAllocsOnStop) await parts.allocs.destroyAll();
-    else if (this.#endsTasks) await parts.allocs.endAll();
+    if (this.#options.destroyAllocsOnStop) {
+      await parts.allocs.destroyAll();
+      await removeKeptTasks(this.#kept);
+    } else if (this.#endsTasks) await parts.allocs.endAll();
     else await parts.allocs.detach();
   }
 }

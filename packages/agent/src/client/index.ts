@@ -8,6 +8,7 @@
 // Some components that only talk to the servers are exported for the cluster simulation. They use no disk or process.
 export { type HealthPolicy, healthPolicyOf, healthVerdict } from './alloc-runner/health-verdict.ts';
 export { mustStop } from './allocs/disconnect-stop.ts';
+export { removeKeptTasks } from './allocs/kept-containers.ts';
 export { OrphanReaper } from './allocs/orphans.ts';
 export { Client } from './client.ts';
 export { buildConsul, type ExternalConsulOptions } from './consul/build-consul.ts';

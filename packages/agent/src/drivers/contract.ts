@@ -139,6 +139,8 @@ export interface NetworkNamespaceManager {
    */
   adopt(request: {
     readonly allocId: string;
+    /** As in `TaskStart`. */
+    readonly firstAllocId?: string | undefined;
     readonly hostname: string;
     readonly path: string;
   }): Promise<NetworkNamespace | null>;
@@ -165,6 +167,8 @@ export interface TaskStart extends TaskSetup {
   /** Unique for each start: `<allocId>/<task>/<8 hex>`. */
   readonly id: string;
   readonly allocId: string;
+  /** Set if the task's container is kept when it stops. All starts of the task with this ID share the container. */
+  readonly firstAllocId?: string;
   readonly taskName: string;
   readonly jobName: string;
   /** The task's job, group and node, for labels. */
@@ -317,6 +321,18 @@ export interface NamedVolumes {
   remove(name: string): Promise<void>;
 }
 
+/**
+ * The containers that a driver keeps when their tasks stop, by `TaskStart.firstAllocId`. `isIdle` returns whether no
+ * allocation uses them. It is called at the last moment, and nothing is changed if it returns false.
+ */
+export interface KeptTasks {
+  list(): Promise<string[]>;
+  /** Kills those that run, and returns the number of tasks among them. */
+  stop(firstAllocId: string, isIdle: () => boolean): Promise<number>;
+  /** Removes them with their files. */
+  remove(firstAllocId: string, isIdle: () => boolean): Promise<void>;
+}
+
 /** A request for a copy of a running task that has no network, and shares no file with it. */
 export interface ScratchRequest {
   /** An empty directory for the copy's files, which the caller deletes. */
@@ -362,6 +378,8 @@ export interface TaskDriver {
   readonly namespaces?: NetworkNamespaceManager;
   /** Set if the driver keeps named volumes on the node. */
   readonly volumes?: NamedVolumes;
+  /** Set if the driver keeps the containers of tasks with `firstAllocId`. */
+  readonly kept?: KeptTasks | undefined;
   /** Set if restores can be rehearsed with the driver's tasks. */
   readonly scratch?: ScratchTasks;
   /**
@@ -433,7 +451,7 @@ export interface TaskDriver {
    * @throws AppError `not-found` if the task has exited, `unsupported` without `capabilities.exec`, or as `start` does
    */
   exec(taskId: string, request: TaskExec): Promise<ExecSession>;
-  /** Forgets the task and removes what the driver made for it. Kills it first when it still runs. */
+  /** Forgets the task and removes what the driver made for it, unless that is `kept`. Kills it first when it still runs. */
   destroy(taskId: string): Promise<void>;
   /**
    * Removes this node's leftover tasks and returns their number. It is called once the servers have listed the node's

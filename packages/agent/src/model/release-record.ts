@@ -78,18 +78,26 @@ function mustSeedAgain(group: TaskGroup, current: Job): boolean {
   return overlaps && groupsToPull(current).length === 0 && seeds !== '' && seeds !== seedSourcesOf(newer);
 }
 
-/** Makes the version after `current` replace the `recreated` groups, and run no `kept` one again. */
+/**
+ * Makes the version after `current` replace the allocations of the `recreated` groups, and run no `kept` one again. With
+ * `isRestart`, their containers stay.
+ */
 export function withSelection(
   job: Job,
   current: Job | undefined,
-  { recreated = [], kept = [] }: { recreated?: readonly string[]; kept?: readonly string[] },
+  {
+    recreated = [],
+    kept = [],
+    isRestart = false,
+  }: { recreated?: readonly string[]; kept?: readonly string[]; isRestart?: boolean },
 ): Job {
   if (!job.Release || !current || current.Stop) return job;
   return withGroupReleases(job, current, (group) => {
     const own = groupRelease(job, group.Name) ?? {};
     if (recreated.includes(group.Name)) {
       const { HasRun: _, ...rest } = own;
-      return { ...rest, ...(runsOnce(group) && newRun(current)), RecreateVersion: current.Version + 1 };
+      const kind = runsOnce(group) ? newRun(current) : isRestart && { IsRestart: true };
+      return { ...rest, ...kind, RecreateVersion: current.Version + 1 };
     }
     const { RunID, HasRun } = groupRelease(current, group.Name) ?? {};
     return kept.includes(group.Name) && RunID ? { ...own, RunID, ...(HasRun && { HasRun }) } : own;

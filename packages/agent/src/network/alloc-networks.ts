@@ -107,6 +107,8 @@ export interface NetworkDependencies {
 /** The network that an allocation needs: its mode, host name, DNS settings and ports. */
 export interface NetworkRequest {
   readonly allocId: string;
+  /** Set if the allocation's containers are kept. See `TaskStart`. */
+  readonly firstAllocId?: string;
   /** `none`, `bridge`, `cluster`, `cni/<name>`, or `host` when only custom DNS is needed. */
   readonly mode: string;
   /** The driver that must create the namespace. Null if the client can. */
@@ -256,7 +258,7 @@ export class AllocNetworks {
     };
     await this.#keep(record);
     if (isIsolated)
-      record = (await this.#makeOurs(record, hostname)) ?? (await this.#makeTheirs(record, hostname));
+      record = (await this.#makeOurs(record, request)) ?? (await this.#makeTheirs(record, hostname));
     // Not 127.0.0.1: many servers trust clients with that address.
     if (record.namespace && !record.status?.Address && request.hosts.some(namesAllocAddress))
       await addLoopbackAddress(this.#deps.machine.run, record.namespace.path, isolatedAddress);
@@ -301,7 +303,10 @@ export class AllocNetworks {
   }
 
   /** Creates and connects the namespace while the driver adopts it. Returns undefined, after cleaning up, if the driver must create it. */
-  async #makeOurs(record: NetworkRecord, hostname: string): Promise<NetworkRecord | undefined> {
+  async #makeOurs(
+    record: NetworkRecord,
+    { firstAllocId, hostname }: NetworkRequest,
+  ): Promise<NetworkRecord | undefined> {
     const { allocId, driver, namespace } = record;
     if (!namespace) return undefined;
     await makeNamespace(this.#deps.machine.run, namespace.path);
@@ -314,7 +319,9 @@ export class AllocNetworks {
           error,
         }),
     );
-    const adopting = this.#deps.makerOf(driver)?.adopt({ allocId, hostname, path: namespace.path });
+    const adopting = this.#deps
+      .makerOf(driver)
+      ?.adopt({ allocId, firstAllocId, hostname, path: namespace.path });
     const connecting = this.#connect(record);
     await settleAll(connecting, adopting ?? Promise.resolve());
     const connected = await connecting;

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { mockJob, mockService, mockTaskGroup, mockUpdate } from '#testing';
-import { outageWarnings } from './plan.ts';
+import { isReplaced, outageWarnings } from './plan.ts';
 
 test('job restart warns when it stops all instances of a published group at once', () => {
   const warning = ({
@@ -22,4 +22,12 @@ test('job restart warns when it stops all instances of a published group at once
   assert.match(warning({ Count: 2, count: 2 }), /smaller -batch-size/);
   assert.match(warning({ Surge: 1, prefersSurge: false }), /use -reschedule/);
   assert.deepEqual([warning({ Surge: 1 }), warning({ Count: 2 }), warning({ Tags: [] })], ['', '', '']);
+});
+
+test('job restart keeps the containers of a Compose project, unless it is told to reschedule', () => {
+  const group = mockTaskGroup({ Update: mockUpdate({ Surge: 1 }) });
+  const job = mockJob({ Meta: { compose_project: 'shop' }, TaskGroups: [group] });
+  const replaces = (reschedule: boolean) =>
+    isReplaced(job, group.Name, { reschedule, prefersSurge: !reschedule });
+  assert.deepEqual([replaces(false), replaces(true)], [false, true]);
 });

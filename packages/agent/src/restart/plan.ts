@@ -3,7 +3,7 @@
 
 import type { AllocListStub, Job, TaskGroup } from '@serai/api';
 import { compareText } from '#base';
-import { findTaskGroup, groupSurge, updateSurge } from '#model';
+import { findTaskGroup, groupSurge, isProjectJob, updateSurge } from '#model';
 
 /** What to restart, and how. */
 export interface RestartOptions {
@@ -105,7 +105,8 @@ type Mode = Pick<RestartOptions, 'reschedule' | 'prefersSurge'>;
 
 /** Whether `job restart` replaces a group's allocations instead of restarting their tasks in place. */
 export function isReplaced(job: Job, group: string, { reschedule, prefersSurge }: Mode): boolean {
-  return reschedule || (prefersSurge && updateSurge(findTaskGroup(job, group)) > 0);
+  // A replacement that starts first would not have the files of a Compose service's container.
+  return reschedule || (prefersSurge && !isProjectJob(job) && updateSurge(findTaskGroup(job, group)) > 0);
 }
 
 const isPublished = (group: TaskGroup): boolean =>

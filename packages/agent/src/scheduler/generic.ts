@@ -32,6 +32,7 @@ import {
 } from './attempt.ts';
 import { type YieldPoint, yieldPoint } from './contract.ts';
 import { allPools } from './feasible/group-checks.ts';
+import { keepsContainers, latestOfInstance, passesContainersOn } from './kept-containers.ts';
 import { type PlaceOutcome, type PlaceRequest, Placer } from './placer.ts';
 import { PlanBuilder } from './plan-builder.ts';
 import { KeptAllocs } from './rank/kept-allocs.ts';
@@ -240,13 +241,31 @@ class GenericAttempt {
     for (const evicted of outcome.evicted)
       this.#builder.preempt(preemptedAllocation(evicted, { byId, nowNs: this.#nowNs }));
     this.#preempted.set(group.Name, (this.#preempted.get(group.Name) ?? 0) + outcome.evicted.length);
-    this.#builder.allocate(outcome.alloc);
+    this.#builder.allocate(this.#withContainers(job, placement, outcome.alloc));
     return outcome.evicted.length;
+  }
+
+  /** Gives a new allocation of a Compose service the containers that its instance has on the node, or else its own. */
+  #withContainers(job: Job, placement: Placement, alloc: Allocation): Allocation {
+    if (!keepsContainers(job, placement.group) || !this.#input.state.hasCurrentSchema?.()) return alloc;
+    const holder = this.#containerHolder(job, placement);
+    return {
+      ...alloc,
+      FirstAllocation: (holder?.NodeID === alloc.NodeID && holder.FirstAllocation) || alloc.ID,
+    };
+  }
+
+  /** Returns the allocation whose containers a placement may start again. One that keeps running has none to give. */
+  #containerHolder(job: Job, { group, name, previous, surge }: Placement): Allocation | undefined {
+    if (surge || !keepsContainers(job, group)) return undefined;
+    const holder = previous ?? latestOfInstance(this.#allocs, name);
+    return holder && (previous || isTerminal(holder)) && passesContainersOn(holder, job) ? holder : undefined;
   }
 
   /**
    * A handover that the old allocation's node can't do, or has no capacity for, stops that allocation first. So does a
-   * placement with `mayStopFirst` that fits nowhere, unless a suitable node may yet reconnect.
+   * placement with `mayStopFirst` that fits nowhere, unless a suitable node may yet reconnect, and a restart, which needs
+   * the same containers.
    */
   #findNode(
     job: Job,
@@ -268,6 +287,8 @@ class GenericAttempt {
       this.#placing.proposal.stop(surge);
       return attempt({ ...plain, previous: surge });
     }
+    const stopsFirst = surge ? { ...plain, previous: surge, stopPrevious: stopReason.updating } : wanted;
+    if (isRestarted(stopsFirst.previous, job)) return attempt(stopsFirst);
     if (!handsOver(wanted.group)) return attempt(wanted);
     const next = { Job: job, TaskGroup: wanted.group.Name, Name: wanted.name };
     const beside = this.#allocs.filter(
@@ -276,7 +297,7 @@ class GenericAttempt {
     const serving = beside.find((old) => !isServerTerminal(old) && old.ID !== wanted.previous?.ID);
     const handover = serving && attempt(wanted, { beside, only: ({ ID }) => ID === serving.NodeID });
     if (handover?.outcome.kind === 'placed') return handover;
-    return attempt(surge ? { ...plain, previous: surge, stopPrevious: stopReason.updating } : wanted);
+    return attempt(stopsFirst);
   }
 
   #requestOf(job: Job, placement: Placement, deploymentId: string | undefined): PlaceRequest {
@@ -287,12 +308,18 @@ class GenericAttempt {
       name: placement.name,
       penalty: previous ? avoidedNodes(previous, placement.reschedule === true) : [],
       leavingNode: placement.surge?.NodeID,
-      preferredNode:
-        keepsFiles(group) || hasImagesThere(placement) || staysAtItsPorts(placement)
-          ? previous?.NodeID
-          : ((previous ?? placement.surge)?.DesiredTransition.MoveTo ?? addressNode(job, placement)),
+      preferredNode: this.#preferredNode(job, placement),
       row: this.#rowOf(placement, deploymentId),
     };
+  }
+
+  #preferredNode(job: Job, placement: Placement): string | undefined {
+    const { group, previous, surge, stopPrevious } = placement;
+    const staysOnNode = !previous || stopPrevious === stopReason.updating;
+    const holder = staysOnNode ? this.#containerHolder(job, placement) : undefined;
+    if (holder && !holder.DesiredTransition.MoveTo) return holder.NodeID;
+    if (keepsFiles(group) || hasImagesThere(placement) || staysAtItsPorts(placement)) return previous?.NodeID;
+    return (previous ?? surge)?.DesiredTransition.MoveTo ?? addressNode(job, placement);
   }
 
   #rowOf(placement: Placement, deploymentId: string | undefined): PlaceRequest['row'] {
@@ -325,6 +352,13 @@ class GenericAttempt {
 
 const replacedBy = ({ previous, stopPrevious }: Placement): Allocation | undefined =>
   stopPrevious === undefined ? undefined : previous;
+
+/** Whether a job version replaces an allocation only to start its containers again. */
+const isRestarted = (alloc: Allocation | undefined, job: Job): boolean =>
+  alloc !== undefined &&
+  isRecreated(alloc, job) &&
+  passesContainersOn(alloc, job) &&
+  !alloc.DesiredTransition.Migrate;
 
 const staysAtItsPorts = ({ group, stopPrevious }: Placement): boolean =>
   handsOver(group) && stopPrevious === stopReason.updating;

@@ -62,6 +62,7 @@ export {
 } from './feasible/volume-location.ts';
 export { type Fleet, newFleet } from './fleet/fleet.ts';
 export type { StateView } from './fleet/state-view.ts';
+export { holdsContainers } from './kept-containers.ts';
 export { allocsFit, evaluateNodePlan, type NodePlanVerdict } from './node-plan.ts';
 export { mayRunGroup } from './place/may-run.ts';
 export { hasMovedPorts } from './place/moved-ports.ts';

@@ -20,6 +20,7 @@ const lookups: Readonly<Record<keyof Lookups, true>> = {
   latestDeployment: true,
   deploymentsIncludingPurged: true,
   schedulerConfig: true,
+  hasCurrentSchema: true,
   quotaOf: true,
   heldPorts: true,
   hostVolume: true,

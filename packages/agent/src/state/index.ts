@@ -82,6 +82,7 @@ export * from './operations/pki/certificate.ts';
 export * from './operations/pki/join-token.ts';
 export * from './operations/pki/revocation.ts';
 export * from './operations/plan.ts';
+export { releaseContainers } from './operations/project/containers.ts';
 export * from './operations/project/history.ts';
 export { aliasItems } from './operations/project/legacy.ts';
 export {

@@ -59,6 +59,7 @@ import {
   submissionsPrefix,
 } from './tables/keys.ts';
 import type { JobScalingEvents, JobVersion, PeriodicLaunch, TableName, TableRows } from './tables/rows.ts';
+import { currentSchemaVersion, schemaKey } from './tables/schema.ts';
 
 /** The inclusive start and the direction of a scan over objects of the cluster state, ordered by their create index. */
 export interface CreationRange {
@@ -417,6 +418,10 @@ export abstract class StateReader {
   }
   schedulerConfig(): SchedulerConfiguration {
     return this.get('schedulerConfig', schedulerConfigKey) ?? defaultSchedulerConfig;
+  }
+  /** Whether all servers run this release, so that none would drop a field that it has added to a row. */
+  hasCurrentSchema(): boolean {
+    return this.get('schema', schemaKey)?.Version === currentSchemaVersion;
   }
   autopilotConfig(): AutopilotConfig {
     return this.get('autopilotConfig', schedulerConfigKey) ?? defaultAutopilotConfig;

@@ -13,7 +13,7 @@ import { checkSchedule } from './compose-schedule.ts';
 import { checkSecrets } from './compose-secrets.ts';
 import { ComposeMachine } from './stage/compose-machine.ts';
 import { peerProgram } from './stage/peers.ts';
-import { type Result, root, runProgram, waitTimeoutMs } from './stage/program.ts';
+import { eventually, type Result, root, runProgram, waitTimeoutMs } from './stage/program.ts';
 
 const machine = await ComposeMachine.start({ isDefault: true });
 after(() => machine.stop());
@@ -109,7 +109,6 @@ describe('projects of one name in two namespaces', { concurrency: true }, () => 
     );
     assert.match(ours.stderr, /db: would be replaced: .+\n/);
     assert.deepEqual(ours.stderr.match(/\S+(?= is in no volume)/g), ['/etc']);
-    assert.match(ours.stderr, /deletes the files that they have outside/);
   });
 
   test('a published port moves to a new instance only if that is healthy', () => checkPortSwitch(machine, b));
@@ -182,6 +181,47 @@ test('a run has a terminal on request, and only a deployer of the namespace choo
   assert.match(
     (await machine.serai('compose -p shop exec -u 0 web id', { env })).stderr,
     /Permission denied/,
+  );
+});
+
+test('a container keeps its files and its host name until it is replaced or removed', async () => {
+  const crashes = 'busybox rm -f /crash; echo >>/starts; until [ -e /crash ]; do sleep 0.1; done; exit 1';
+  const web = {
+    image: 'serai/test:1',
+    init: true,
+    restart: 'always',
+    command: ['sh', '-c', crashes],
+    deploy: { update_config: { monitor: '100ms' } },
+  };
+  const file = machine.file('kept.yaml', JSON.stringify({ services: { web } }));
+  const compose = (line: string): Promise<string> =>
+    machine.ok(`compose -f ${file} -p kept ${line}`, { env: b });
+  const containers = (id: string): string =>
+    machine.daemon.docker('ps', '-aq', '--filter', `label=serai.first_alloc_id=${id}`);
+
+  await compose('up');
+  const first = (await compose('ps -q')).trim();
+  const hostname = await compose('exec web cat /etc/hostname');
+  for (const line of ['restart', 'stop', 'start']) await compose(line);
+  // The exit may end the command too.
+  await machine.serai(`compose -f ${file} -p kept exec web busybox touch /crash`, { env: b });
+  await eventually(
+    'the fourth start',
+    waitTimeoutMs,
+    async () => (await compose('exec web cat /starts')) === '\n'.repeat(4) || undefined,
+  );
+  assert.equal(await compose('exec web cat /etc/hostname'), hostname);
+
+  await compose('up --force-recreate');
+  const second = (await compose('ps -q')).trim();
+  assert.equal(await compose('exec web cat /starts'), '\n');
+  await compose('stop');
+  assert.notEqual(containers(second), '');
+  await compose('down');
+  await eventually(
+    'no container',
+    waitTimeoutMs,
+    async () => containers(first) + containers(second) === '' || undefined,
   );
 });
 

@@ -61,6 +61,7 @@ show ps -a --format '{{.Service}}={{.State}}'
 step exec -T db echo
 step start --wait db
 step restart web
+show exec -T db sh -c 'cat /etc/index.html'
 step up -d --wait --force-recreate --no-deps web
 starts
 step stop nothing

@@ -2,7 +2,7 @@
 // Searches all that a cluster shows or stores for the marker in the secrets of the project `guarded`.
 
 import assert from 'node:assert/strict';
-import { globSync, readdirSync, readFileSync } from 'node:fs';
+import { globSync, readdirSync, readFileSync, realpathSync } from 'node:fs';
 import { get } from 'node:https';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
@@ -29,9 +29,9 @@ export async function searchFiles(machine: ComposeMachine, viewer: RunOptions): 
     `operator debug -namespace=${viewer.env['NOMAD_NAMESPACE']} -duration=1s -interval=1s -pprof-duration=100ms -event-topic=all -output=${data}/bundle`,
   );
 
-  // A task's secrets are in memory, and its output is its own.
+  // A task's secrets are in memory, and its output is its own. The agent has links to both.
   const files = readdirSync(data, { recursive: true, withFileTypes: true })
-    .filter((entry) => entry.isFile() && !/\/(secrets|alloc\/logs)$/.test(entry.parentPath))
+    .filter((entry) => entry.isFile() && !/\/(secrets|alloc\/logs)$/.test(realpathSync(entry.parentPath)))
     .map(({ parentPath, name }) => join(parentPath, name));
   const having = (marker: string): string[] =>
     files.filter((path) => {

@@ -268,6 +268,11 @@ export const Allocation = struct(
     AllocModifyIndex: uint,
     CreateTime: int,
     ModifyTime: int,
+    /**
+     * For a Compose service: the allocation that created the containers that this one starts again, or its own ID. Not in
+     * Nomad.
+     */
+    FirstAllocation: opt(str),
   },
   { omitEmpty: true },
 );

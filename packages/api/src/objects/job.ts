@@ -776,6 +776,8 @@ export const GroupRelease = struct('GroupRelease', {
   HasRun: opt(bool),
   /** The allocations of job versions before this one are replaced, even if their tasks are the same. */
   RecreateVersion: opt(uint),
+  /** Whether their replacements start the same containers again. */
+  IsRestart: opt(bool),
   /** The job version that only changes other Compose services, and leaves this one out of its deployment. */
   HeldVersion: opt(uint),
   /** Set if it is held although its last release has not succeeded, so that its instances may differ from this version. */

@@ -12,6 +12,7 @@ import {
   Project_List,
   Project_MarkImages,
   Project_Release,
+  Project_RemoveContainers,
   Project_Rollback,
   Project_Run,
   Project_Scale,
@@ -86,6 +87,15 @@ export const projectRoutes = routeGroup('project', {
     security: { bodyLimitBytes: smallBodyBytes },
     args: ({ params, body }) => ({ JobID: params.id, Action: body.Action, Services: body.Services }),
     result: (reply) => reply.Operation,
+  }),
+  removeContainers: forward({
+    by: Project_RemoveContainers,
+    path: '/v1/project/:id/remove-containers',
+    request: body(struct('', { Services: list(str) })),
+    response: json(struct('', { Services: list(str) })),
+    security: { bodyLimitBytes: smallBodyBytes },
+    args: ({ params, body }) => ({ JobID: params.id, Services: body.Services }),
+    result: ({ Services }) => ({ Services }),
   }),
   markImages: route({
     by: Project_MarkImages,

@@ -185,6 +185,15 @@ export const Node_GetClientAllocs = method('Node.GetClientAllocs', clientOnly('l
   actsFor: ({ NodeID }) => [NodeID],
 });
 /**
+ * Blocking query that returns those of a node's stopped containers that no allocation will start again, as soon as there
+ * are any. They are named by `Allocation.FirstAllocation`. Not in Nomad.
+ */
+export const Node_GetOutdatedContainers = method('Node.GetOutdatedContainers', clientOnly('list'), {
+  request: struct('OutdatedContainersRequest', { NodeID: str, FirstAllocations: list(str), ...queryOptions }),
+  reply: struct('OutdatedContainersResponse', { FirstAllocations: list(str), ...queryMeta }),
+  actsFor: ({ NodeID }) => [NodeID],
+});
+/**
  * Derives Vault tokens for an allocation's tasks. The reply's Tasks maps each task name to a single-use wrapping token.
  * Failures are returned in Error, not as an RPC error.
  */

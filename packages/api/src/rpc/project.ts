@@ -56,6 +56,11 @@ export const Project_Control = method('Project.Control', writes('submit-job'), {
   request: struct('ProjectControlRequest', { JobID: str, Action: str, Services: list(str), ...writeRequest }),
   reply: OperationResponse,
 });
+/** RPC that removes the stopped containers of services, or without any of all. It returns the services that had some. */
+export const Project_RemoveContainers = method('Project.RemoveContainers', writes('submit-job'), {
+  request: struct('ProjectRemoveContainersRequest', { JobID: str, Services: list(str), ...writeRequest }),
+  reply: struct('ProjectRemoveContainersResponse', { Services: list(str), ...writeMeta }),
+});
 /** RPC that records that services have a newer image, from a `pull` or a `build`, until their next release. */
 export const Project_MarkImages = method('Project.MarkImages', writes('submit-job'), {
   request: struct('ProjectMarkImagesRequest', {

@@ -47,7 +47,7 @@ exits with 1. To take a machine out of its cluster for good, use "serai reset".`
           '==> The server did not leave the cluster, because it is not running. Start it and repeat this command, or run "serai node remove" on another server.',
         );
       }
-      if (tasks) await stopLeft(context, layout);
+      if (tasks) await stopLeft(context, layout, leaves && !stays);
       return stays ? 1 : 0;
     }
     const obstacle = leaves && (await whyServerMustStay({ ...context, connect: agentTransport }, layout));
@@ -57,10 +57,10 @@ exits with 1. To take a machine out of its cluster for good, use "serai reset".`
     }
     if (leaves) await writeFileAtomic(layout.leaveFile, '');
     await stopAgent(context, layout, { running, tasks });
-    // A task of a kept allocation may have been starting.
-    if (tasks && hasKeptAllocs(layout)) await stopLeft(context, layout);
-    if (leaves && hasLeftCluster(layout)) await disableService(context, layout);
     const stays = leaves && stateCopies(layout) > 0;
+    // A task of a kept allocation may have been starting.
+    if (leaves || (tasks && hasKeptAllocs(layout))) await stopLeft(context, layout, leaves && !stays);
+    if (leaves && hasLeftCluster(layout)) await disableService(context, layout);
     if (stays)
       context.ui.error(
         `==> The server did not leave the cluster: it stopped while it was still a member. See ${layout.logFile}.`,
@@ -79,9 +79,13 @@ function hasKeptAllocs({ dataDir }: DataDirLayout): boolean {
   return existsSync(path) && readdirSync(path).length > 0;
 }
 
-async function stopLeft({ ui, clock }: CommandContext, { dataDir }: DataDirLayout): Promise<void> {
+async function stopLeft(
+  { ui, clock }: CommandContext,
+  { dataDir }: DataDirLayout,
+  isFinal: boolean,
+): Promise<void> {
   const { stopOrphanedTasks } = await import('#agent');
-  const count = await stopOrphanedTasks({ dataDir, clock, log: nullLogger });
+  const count = await stopOrphanedTasks({ dataDir, clock, log: nullLogger }, { isFinal });
   if (count > 0)
     ui.output(`==> Stopped ${count === 1 ? '1 task' : `${count} tasks`} that the agent had left running`);
 }

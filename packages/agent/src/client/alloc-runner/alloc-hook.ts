@@ -45,6 +45,8 @@ export interface LocalAllocs {
   predecessorOf(alloc: Allocation): string;
   /** Returns the IDs of the older allocations on this node that still use a single-writer volume of this one. */
   earlierWriters(alloc: Allocation): readonly string[];
+  /** Returns the IDs of the older allocations on this node whose containers this one starts again. */
+  earlierContainerUsers(alloc: Allocation): readonly string[];
   /** Streams the ephemeral disk of an allocation on another node as a tar archive, once its tasks have stopped. */
   readDisk(allocId: string, signal: AbortSignal): AsyncIterable<Uint8Array>;
 }

@@ -59,6 +59,7 @@ export class Allocs implements LocalAllocs {
   /** Migration tokens, by the ID of the allocation whose disk they grant access to. */
   readonly #diskTokens = new Map<string, string>();
   readonly #changed = new Notifier();
+  readonly #ended = new Notifier();
   #stopped = false;
 
   constructor(options: AllocsOptions, dependencies: AllocsDependencies) {
@@ -76,6 +77,16 @@ export class Allocs implements LocalAllocs {
   /** Resolves when an allocation is added, or updated by the servers. */
   untilChanged(signal: AbortSignal): Promise<void> {
     return this.#changed.next(signal);
+  }
+
+  /** Resolves when the last task of an allocation with kept containers has ended. */
+  untilEnded(signal: AbortSignal): Promise<void> {
+    return this.#ended.next(signal);
+  }
+
+  /** Whether an allocation that is running or about to run has this `FirstAllocation`. */
+  usesContainersOf(firstAllocId: string): boolean {
+    return this.runners().some(({ alloc, isOver }) => !isOver && alloc.FirstAllocation === firstAllocId);
   }
 
   /** Returns an allocation's runner. @throws AppError with Nomad's message if it is not on this node */
@@ -266,6 +277,13 @@ export class Allocs implements LocalAllocs {
       .map(({ id }) => id);
   }
 
+  earlierContainerUsers({ FirstAllocation, CreateIndex }: Allocation): readonly string[] {
+    if (!FirstAllocation) return [];
+    return this.runners()
+      .filter(({ alloc }) => alloc.FirstAllocation === FirstAllocation && alloc.CreateIndex < CreateIndex)
+      .map(({ id }) => id);
+  }
+
   async untilTerminal(allocId: string, signal: AbortSignal): Promise<void> {
     await this.#runners.get(allocId)?.untilFinished(signal);
   }
@@ -340,5 +358,6 @@ export class Allocs implements LocalAllocs {
     // A task may have been recovered after the servers reported the conflict.
     if (this.#deps.isHeldElsewhere()) this.suspend();
     this.#deps.sync.update(allocUpdateOf(runner), urgent);
+    if (runner.isOver && runner.alloc.FirstAllocation) this.#ended.notify();
   }
 }

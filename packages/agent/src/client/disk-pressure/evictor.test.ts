@@ -20,7 +20,7 @@ async function measurements(t: TestContext, available: number, options = {}): Pr
       metrics: nullMetrics,
       conditions: new Conditions(clock),
       host: { ...systemHost, usage },
-      allocs: { runners },
+      allocs: { runners, usesContainersOf: () => false },
       events: { add: () => {} },
     },
   );
@@ -52,7 +52,7 @@ test('the pause between checks follows the free space', async (t) => {
         metrics: nullMetrics,
         conditions: new Conditions(clock),
         host: { ...systemHost, usage },
-        allocs: { runners: () => [] },
+        allocs: { runners: () => [], usesContainersOf: () => false },
         events: { add: () => {} },
       },
     );

@@ -11,6 +11,7 @@ import {
   shortestCheckMs,
   TaskSet,
 } from '#base';
+import type { KeptTasks } from '#drivers';
 import type { AllocRunner } from '../alloc-runner/alloc-runner.ts';
 import type { Allocs } from '../allocs/allocs.ts';
 import type { HostReader } from '../host/host-reader.ts';
@@ -48,7 +49,8 @@ export interface EvictorDependencies {
   readonly metrics: Metrics;
   readonly conditions: Conditions;
   readonly host: HostReader;
-  readonly allocs: Pick<Allocs, 'runners'>;
+  readonly allocs: Pick<Allocs, 'runners' | 'usesContainersOf'>;
+  readonly kept?: KeptTasks | undefined;
   readonly events: Pick<NodeEvents, 'add'>;
 }
 
@@ -130,7 +132,7 @@ export class Evictor {
   }
 
   async #evict(runner: AllocRunner, eviction: Eviction, signal: AbortSignal): Promise<void> {
-    const { clock, events, metrics } = this.#deps;
+    const { allocs, kept, clock, events, metrics } = this.#deps;
     const { sizeMb } = eviction.alloc;
     const message = evictionMessage(eviction);
     for (const task of runner.tasks.values()) task.evict(taskEvents.diskExceeded(message));
@@ -146,6 +148,9 @@ export class Evictor {
         bytes: limitOf(sizeMb, 'bytes'),
         inodes: limitOf(sizeMb, 'inodes'),
       });
+      const first = runner.alloc.FirstAllocation;
+      // A successor that has the containers already is measured in the next round.
+      if (first) await kept?.remove(first, () => !allocs.usesContainersOf(first));
     } catch (error) {
       // It stays first in line for the next round, so that no other allocation is evicted in its place.
       this.#log.error('could not delete the files of an evicted allocation', { alloc_id: runner.id, error });

@@ -40,9 +40,10 @@ export function networkRequest(input: GroupNetworkInput): NetworkRequest | undef
   const services = [...(group.Services ?? []), ...(group.Tasks ?? []).flatMap((task) => task.Services ?? [])];
   return {
     allocId: alloc.ID,
+    ...(alloc.FirstAllocation && { firstAllocId: alloc.FirstAllocation }),
     mode,
     driver: mode === 'host' ? null : namespaceDriver(input, mode),
-    hostname: hostname === '' ? defaultHostname(alloc.ID) : hostname,
+    hostname: hostname === '' ? defaultHostname(alloc.FirstAllocation ?? alloc.ID) : hostname,
     dns: network.DNS,
     hosts: extraHosts(input),
     ports: mode === 'cluster' ? ports.filter(({ Label }) => published.includes(Label)) : ports,

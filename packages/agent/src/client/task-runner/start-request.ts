@@ -23,6 +23,7 @@ export function startRequest(context: TaskContext, setup: TaskSetup, random: Ran
     ...(!context.first && { isRestart: true }),
     id: startId(alloc.ID, task.Name, random),
     allocId: alloc.ID,
+    ...(alloc.FirstAllocation && { firstAllocId: alloc.FirstAllocation }),
     taskName: task.Name,
     jobName: job.Name,
     owner: {

@@ -149,15 +149,17 @@ export class LocalComposeProject {
     return await swarmContainers(this.#engine);
   }
 
-  /** Returns the running containers of jobs. Their `project` is the allocation's ID, and their `service` the task's name. */
-  async jobContainers(): Promise<ComposeContainer[]> {
+  /** Returns the running containers of jobs, or with `all` also the stopped ones. Their `project` is the allocation's ID, and their `service` the task's name. */
+  async jobContainers({ all = false } = {}): Promise<ComposeContainer[]> {
     const listed = await this.#engine.list(ListedContainer, '/containers/json', {
       what: 'listing the containers of jobs',
-      query: { filters: JSON.stringify({ label: [allocIdLabel] }) },
+      query: { all, filters: JSON.stringify({ label: [allocIdLabel] }) },
     });
     return listed.map((container) => {
-      const project = container.Labels?.[allocIdLabel] ?? '';
-      const service = container.Names?.[0]?.slice(1).replace(`-${project}`, '') ?? '';
+      // A kept container has the label of its first allocation, and the name of the current one.
+      const name = container.Names?.[0]?.slice(1) ?? '';
+      const project = /-([\da-f-]{36})$/.exec(name)?.[1] ?? container.Labels?.[allocIdLabel] ?? '';
+      const service = name.replace(`-${project}`, '');
       return { ...composeContainerOf(container), project, service };
     });
   }

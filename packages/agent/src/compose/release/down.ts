@@ -20,7 +20,7 @@ import { dockerVolumesOf } from './data-mounts.ts';
 import { otherJobContainers } from './other-jobs.ts';
 import { conflictingContainer, containersToRestart } from './restart-containers.ts';
 import { type ComposeSession, checkComposeOwner, findComposeJob } from './session.ts';
-import { checkNoTaskRuns, stopComposeJob } from './stop.ts';
+import { awaitContainersRemoved, checkNoTaskRuns, stopComposeJob } from './stop.ts';
 import { listHostVolumes, purgedHostVolumes } from './volumes.ts';
 
 interface DownRequest {
@@ -56,10 +56,12 @@ export async function composeDown(session: ComposeSession, request: DownRequest)
   const KeptVolumes = kept.map(({ Name }) => Name);
   const Volumes = request.volumes && !purge && (await confirmVolumes(session, request, job));
 
+  const awaitRemoval = await containerRemovalWait(session, project, job);
   // The containers to start are chosen by the job's allocations, so a purge then comes last.
   const isStopped =
     (!job && !purge) || (await stopComposeJob(session, id, { Purge: purge && !local, Volumes, KeptVolumes }));
   if (job && local) await checkNoTaskRuns(session, local, id);
+  if (isStopped) await awaitRemoval?.();
   session.step(
     job ? `Job "${id}" is stopped` : `There is no job "${id}" in namespace "${session.namespace}"`,
   );
@@ -91,6 +93,28 @@ export async function composeDown(session: ComposeSession, request: DownRequest)
       `if the project had secrets, delete them with "serai var purge -namespace=${session.namespace} ${path}"`,
     );
   return isComplete;
+}
+
+/**
+ * Returns the wait for this machine's node to remove a project's containers, if they mount Docker volumes: a script may go
+ * on with `docker volume rm`. Call it before a purge deletes the allocations.
+ */
+async function containerRemovalWait(
+  session: ComposeSession,
+  project: string,
+  job: Job | undefined,
+): Promise<(() => Promise<void>) | undefined> {
+  if (!job || dockerVolumesOf(tasksOf(job)).length === 0) return undefined;
+  // A project can be stopped without this machine's Docker.
+  const local = await LocalComposeProject.find(project, session).catch(() => undefined);
+  if (!local) return undefined;
+  const allocs = await session.client.value(routes.jobs.allocations, { params: { id: job.ID } });
+  return () =>
+    awaitContainersRemoved(
+      session,
+      local,
+      (allocs ?? []).map(({ ID }) => ID),
+    );
 }
 
 /** Asks the user to confirm what `-volumes` deletes, and returns whether the project has any host volumes. */

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { checkNoTaskRuns } from './stop.ts';
+import { awaitContainersRemoved, checkNoTaskRuns } from './stop.ts';
 
 const clock = { sleep: () => Promise.resolve() };
 
@@ -28,4 +28,13 @@ test("a rollback refuses while Docker runs a container of the job's lost allocat
     checkNoTaskRuns(api, { jobContainers: async () => [{ project, service: 'db' } as never] }, 'shop');
   await check('other');
   await assert.rejects(check('own'), /containers of db are still running/);
+});
+
+test("down waits until the job's stopped containers are removed, but not for those of others", async () => {
+  const own = { project: 'own' };
+  const other = { project: 'other' };
+  const listings = [[own, other], [own], [other], []];
+  const jobContainers = async ({ all = false } = {}) => (all ? listings.shift() : []) as never;
+  await awaitContainersRemoved({ clock } as never, { jobContainers }, ['own']);
+  assert.equal(listings.length, 1);
 });

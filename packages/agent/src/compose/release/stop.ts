@@ -49,3 +49,15 @@ export async function checkNoTaskRuns(
       `the job's containers of ${running.map(({ service }) => service).join(', ')} are still running, so those of Docker Compose were not started. Start this machine's agent with "serai up", wait until it has stopped them, and run "${suggested('down -rollback')}"`,
     );
 }
+
+/** Waits a while until Docker has no container of a stopped job left, which would keep its Docker volumes in use. */
+export async function awaitContainersRemoved(
+  { clock }: Pick<ComposeSession, 'clock'>,
+  local: Pick<LocalComposeProject, 'jobContainers'>,
+  allocIds: readonly string[],
+): Promise<void> {
+  await poll({ clock }, teardownPoll, async () => {
+    const left = await local.jobContainers({ all: true });
+    return !left.some(({ project }) => allocIds.includes(project));
+  });
+}

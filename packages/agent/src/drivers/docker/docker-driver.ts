@@ -32,16 +32,17 @@ import { type DockerPluginConfig, parsePluginConfig } from './config/plugin-conf
 import { startAttached } from './container/attached-start.ts';
 import { repeaterPath, withCheckRepeater } from './container/check-repeater.ts';
 import { ContainerWatcher } from './container/container-watch.ts';
-import { Containers } from './container/containers.ts';
+import { Containers, renewsShim } from './container/containers.ts';
 import { containerFootprint } from './container/disk-footprint.ts';
 import { addressingOf, containerNetworkOf } from './container/driver-network.ts';
 import { openExec } from './container/exec-process.ts';
 import { daemonVerdictOf, imageHealthcheckOf } from './container/image-healthcheck.ts';
+import { KeptContainers } from './container/kept-containers.ts';
 import { containerFreezer, dockerVolumes } from './container/local-data.ts';
 import { containerMounts } from './container/mounts.ts';
-import { DockerTask } from './container/running-task.ts';
+import { DockerTask, type DockerTaskOptions } from './container/running-task.ts';
 import { ScratchContainers } from './container/scratch-container.ts';
-import { launchedExec, usesLauncher, withLauncher } from './container/secret-env.ts';
+import { hasLauncher, launchedExec, usesLauncher, withLauncher } from './container/secret-env.ts';
 import { ContainerSweeper } from './container/sweeper.ts';
 import { DockerFingerprint } from './docker-fingerprint.ts';
 import { type DockerHandle, dockerHandleOf, parseDockerHandle } from './docker-handle.ts';
@@ -118,6 +119,7 @@ export class DockerDriver implements TaskDriver {
   readonly namespaces: PauseContainers;
   readonly volumes: NamedVolumes;
   readonly scratch: ScratchContainers;
+  readonly kept: KeptContainers | undefined;
   readonly #tasks = new Map<string, DockerTask>();
   readonly #starting = new Set<string>();
 
@@ -139,7 +141,11 @@ export class DockerDriver implements TaskDriver {
     });
     this.#containers = variant.containers({ plugin, coreMhz: deps.coreMhz }, parts);
     const nodeId = deps.nodeId ?? (async () => '');
-    const own = { ...parts, containers: this.#containers, nodeId };
+    const { stateDir } = deps;
+    const containers = this.#containers;
+    if (stateDir && plugin.driver === 'docker' && hasLauncher())
+      this.kept = new KeptContainers({ stateDir, removes: plugin.gc.container }, { ...parts, containers });
+    const own = { ...parts, containers, kept: this.kept, nodeId };
     this.namespaces = new PauseContainers(plugin, { ...own, images: this.#images.store });
     this.scratch = new ScratchContainers(deps.stateDir ?? '', {
       ...own,
@@ -204,7 +210,7 @@ export class DockerDriver implements TaskDriver {
       ]);
       try {
         const running = await this.#launch(task, image, context).catch(async (error: unknown) => {
-          if (!task.network || !(await this.namespaces.revive(task.allocId, task.network))) throw error;
+          if (!(await this.namespaces.revive(task))) throw error;
           return await this.#launch(task, image, context);
         });
         this.#tasks.set(task.id, running);
@@ -251,13 +257,17 @@ export class DockerDriver implements TaskDriver {
       stateDir: paths.stateDir,
     });
     const { State } = container;
+    const isKept = this.kept?.owns(container.Config.Labels) === true;
     // The daemon reports a shutdown or a power cut as an ordinary exit, even with code 0.
     const isLost = found.bootId !== readBootId() && !State.Running;
     if (isLost || State.Status === 'created') {
-      await this.#containers.remove(found.containerId);
+      if (!isKept) await this.#containers.remove(found.containerId);
       throw new AppError('not-found', 'its container is no longer running, and its exit was not recorded');
     }
-    const running = this.#running({ ...found, id, paths }, found);
+    const running = this.#running(
+      { ...found, id, paths },
+      { ...found, isKept, outputSince: found.adoptedAt },
+    );
     await this.#images.store.keep(found.image, id);
     // An older agent may not have protected it, and its handles don't say whether the image is pinned.
     await this.#images.store.protect(found.image);
@@ -271,7 +281,10 @@ export class DockerDriver implements TaskDriver {
     of: { readonly taskId: string; readonly stateDir: string },
   ): Promise<{ readonly found: DockerHandle; readonly container: ContainerInspect }> {
     if (handle.adoptedAt === undefined)
-      return { found: handle, container: await this.#containers.find(handle.containerId, of) };
+      return {
+        found: handle,
+        container: await this.#containers.find(handle.containerId, { ...of, kept: this.kept }),
+      };
     const container = await this.#containers.inspect(handle.containerId);
     const image = { id: container.Image, name: container.Image, isReplaceable: false };
     return { found: { ...handle, image, tty: container.Config.Tty }, container };
@@ -366,12 +379,26 @@ export class DockerDriver implements TaskDriver {
 
   async #launch(task: TaskStart, image: UsedImage, context: StartContext): Promise<DockerTask> {
     const config = task.config as DockerTaskConfig;
-    const launched = usesLauncher(task)
-      ? await withLauncher(task, (await this.#images.store.settings(image.id)) ?? {})
-      : task;
-    const shown = (await this.#engine.info()).isPodman ? launched : await withCheckRepeater(launched);
-    const containerId = await this.#containers.create(shown, image, (text) => context.report(text));
-    const running = this.#running(task, { containerId, tty: config.tty, image, reach: addressingOf(config) });
+    const { isPodman } = await this.#engine.info();
+    const { firstAllocId } = task;
+    const keeping = firstAllocId && this.kept && !isPodman ? { firstAllocId, kept: this.kept } : undefined;
+    const launched =
+      keeping || usesLauncher(task)
+        ? await withLauncher(task, (await this.#images.store.settings(image.id)) ?? {})
+        : task;
+    const shown = isPodman ? launched : await withCheckRepeater(launched);
+    const report = (text: string): void => context.report(text);
+    if (keeping && task.isRestart && renewsShim(task)) await this.namespaces.renew(task);
+    const containerId = keeping
+      ? await this.#containers.reuse(shown, image, { ...keeping, report })
+      : await this.#containers.create(shown, image, report);
+    const running = this.#running(task, {
+      containerId,
+      tty: config.tty,
+      image,
+      reach: addressingOf(config),
+      ...(keeping && { isKept: true, outputSince: (this.#clock.nowMs() / 1000).toFixed(3) }),
+    });
     await (task.isAttached
       ? startAttached(running, { engine: this.#engine, clock: this.#deps.clock }, context.attach)
       : running.start());
@@ -380,7 +407,7 @@ export class DockerDriver implements TaskDriver {
 
   #running(
     task: Pick<TaskStart, 'id' | 'taskName' | 'paths' | 'logs'>,
-    of: Pick<DockerHandle, 'containerId' | 'tty' | 'image' | 'reach' | 'adoptedAt'>,
+    of: Omit<DockerTaskOptions, 'task' | 'collectsLogs'>,
   ): DockerTask {
     return new DockerTask(
       { ...of, task, collectsLogs: !this.#plugin.disable_log_collection && !task.logs.Disabled },

@@ -68,6 +68,8 @@ export interface StateView extends HeldPorts {
   /** Without this method, an allocation has no health checks. */
   reportedChecks?(alloc: Allocation): ReportedChecks;
   schedulerConfig(): SchedulerConfiguration;
+  /** Whether all servers run this release. Without this method, they may not. */
+  hasCurrentSchema?(): boolean;
   /**
    * Ids of nodes that changed, or whose allocations changed, after this index; undefined when that is not known any
    * more. Optional: without it the fleet compares every node's rows, which costs some milliseconds per 10,000 nodes.

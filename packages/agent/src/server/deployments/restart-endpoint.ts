@@ -118,7 +118,8 @@ function queuing(
       `node ${JSON.stringify(alloc.NodeName)} runs Nomad, which takes no part in rolling restarts`,
       { status: 501 },
     );
-  const prefersSurge = Mode === '' && !AllTasks && Tasks.length === 0 && updateSurge(group) > 0;
+  const prefersSurge =
+    Mode === '' && !alloc.FirstAllocation && !AllTasks && Tasks.length === 0 && updateSurge(group) > 0;
   const restart = make(AllocRestart, {
     ID: request.id,
     Status: allocRestartStatus.queued,

@@ -32,6 +32,7 @@ import {
   awaitedDockerVolume,
   hasBatchJobFailed,
   hasBatchJobTimedOut,
+  holdsContainers,
   lastWriter,
   stopReason,
 } from '#scheduler';
@@ -308,6 +309,9 @@ function isAllocCollectable(state: StateReader, alloc: AllocOutline, cutoff: num
   if (lost && isProjectJob(job) && state.node(lost.NodeID)?.Status === 'down' && mayStillRun(state, lost))
     return false;
   if (job.Stop) return true;
+  // It is the only record of a stopped service's containers.
+  const ofProject = isProjectJob(job) ? state.alloc(alloc.ID) : undefined;
+  if (ofProject && holdsContainers(state, ofProject)) return false;
   if (isDiskAwaited(state, alloc, job) || hasLatestSetAsideDisk(state, alloc, job)) return false;
   // Its replacement finds the instance to wait for through it.
   if (hasStoppingPredecessor(alloc, (id) => state.allocOutlines.get(id))) return false;

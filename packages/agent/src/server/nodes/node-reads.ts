@@ -25,6 +25,7 @@ import { rejectOldRegistration } from './clients/old-agent.ts';
 import { AllocUpdateBatcher } from './clients/update-batcher.ts';
 import type { NodeContext } from './context.ts';
 import { isNodeAwaited } from './lost-allocs.ts';
+import { outdatedContainersEndpoint } from './outdated-containers.ts';
 
 /** Returns the RPC endpoints that read nodes and their allocations. */
 export function nodeReadEndpoints(context: NodeContext): readonly Endpoint[] {
@@ -47,6 +48,7 @@ export function nodeReadEndpoints(context: NodeContext): readonly Endpoint[] {
       }),
     ),
     clientAllocsEndpoint(context),
+    outdatedContainersEndpoint(context),
   ];
 }
 

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
-// Stops, starts or restarts services of a project, in one job version.
+// Stops, starts or restarts services of a project, in one job version, and removes their stopped containers.
 
 import { type Job, Project_Control, type TaskGroup } from '@serai/api';
 import { AppError } from '#base';
 import {
   findServiceGroup,
   hasSharedGroups,
+  isClientTerminal,
   isScheduledGroup,
   isStoppedGroup,
   isTerminal,
@@ -17,7 +18,8 @@ import {
   withSelection,
   withStops,
 } from '#model';
-import { currentRelease, findProject, type StateReader } from '#state';
+import { holdsContainers } from '#scheduler';
+import { currentRelease, findProject, releaseContainers, type StateReader, type Tx } from '#state';
 import type { ProjectName } from './context.ts';
 import { checkJobAdmission, storeVersion } from './job-steps.ts';
 import { type Change, checkNotPaused, projectJob, rolloutKind } from './rollout.ts';
@@ -61,7 +63,7 @@ function planControl(state: StateReader, run: Rollout<ControlArgs>): Change | un
 
   const changed = withStops(base, (group) => (groups.includes(group) ? stops : isStoppedGroup(group)));
   const recreated = stops ? [] : groups.filter((group) => runsAgain(group, args)).map(({ Name }) => Name);
-  const job = withSelection(withRelease(changed, current), current, { recreated });
+  const job = withSelection(withRelease(changed, current), current, { recreated, isRestart: true });
 
   // What the cluster no longer admits can still be stopped.
   if (!stops) checkJobAdmission(state, run, job);
@@ -70,6 +72,20 @@ function planControl(state: StateReader, run: Rollout<ControlArgs>): Change | un
     notes: stops ? groups.filter((group) => !runsOnce(group)).map(({ Name }) => `${Name}: stopping`) : [],
     store: (tx, stamp) => storeVersion(tx, run, { job, stamp }),
   };
+}
+
+/** Removes the stopped containers of services, or without any of all, and returns the services that had some. */
+export function removeContainers(tx: Tx, name: ProjectName, Services: readonly string[]): string[] {
+  const job = projectJob(tx, name);
+  const named = Services.map((service) =>
+    controllableGroupName(job, service, { Action: 'remove', Services }),
+  );
+  const stopped = tx
+    .allocsByJob(job.Namespace, job.ID)
+    .filter(({ TaskGroup }) => named.length === 0 || named.includes(TaskGroup))
+    .filter((alloc) => isClientTerminal(alloc) && holdsContainers(tx, alloc));
+  for (const alloc of stopped) releaseContainers(tx, alloc);
+  return [...new Set(stopped.map(({ TaskGroup }) => TaskGroup))];
 }
 
 /** Whether a start or restart applies to a group. A run-once group runs again only if it is named. */
@@ -93,7 +109,11 @@ function groupsAffectedByAction(state: StateReader, job: Job, args: ControlArgs)
   });
 }
 
-function controllableGroupName(job: Job, service: string, { Action, Services }: ControlArgs): string {
+function controllableGroupName(
+  job: Job,
+  service: string,
+  { Action, Services }: { readonly Action: string; readonly Services: readonly string[] },
+): string {
   const group = findServiceGroup(job, service);
   if (!group) throw new AppError('invalid', `there is no service ${JSON.stringify(service)}`);
   if (hasSharedGroups(job)) throw new AppError('invalid', sharedGroupsProblem);

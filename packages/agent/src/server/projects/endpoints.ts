@@ -15,6 +15,7 @@ import {
   Project_List,
   Project_MarkImages,
   Project_Release,
+  Project_RemoveContainers,
   Project_Rollback,
   Project_Run,
   Project_Scale,
@@ -48,7 +49,7 @@ import { releaseDraftPurpose } from '../keyring/sealed-fields.ts';
 import { startOperation } from '../operations/start.ts';
 import { withConcealedRoutes } from './conceal.ts';
 import { onProject, type ProjectContext, type ProjectName } from './context.ts';
-import { controlActions, controlKind } from './control.ts';
+import { controlActions, controlKind, removeContainers } from './control.ts';
 import { admitConvertedFiles } from './converted-files.ts';
 import { deletesVolumes, downKind, endFailingRelease } from './down.ts';
 import { editNames } from './env-edit.ts';
@@ -127,6 +128,12 @@ export function projectEndpoints(context: ProjectContext): readonly Endpoint[] {
       if (!Action) throw new AppError('invalid', `Action must be one of ${controlActions.join(', ')}`);
       const args = { ...nameOf(request), Action, Services: request.Services ?? [] };
       return startRollout(context, Action, { kind: controlKind, args, by: guard.caller });
+    }),
+    endpoint(Project_RemoveContainers, async (args) => {
+      const { index, result } = await context.writes.write('remove project containers', (tx) =>
+        removeContainers(tx, nameOf(args), args.Services ?? []),
+      );
+      return { Services: result, Index: index };
     }),
     endpoint(Project_MarkImages, async (args, call) => {
       if (args.Job) await pullImages(context, args, call);

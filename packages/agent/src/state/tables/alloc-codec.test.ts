@@ -76,7 +76,9 @@ test('any object round-trips through its packed form', () => {
 
 test('decoding preserves the field order, which responses depend on', () => {
   const row = unpackAlloc(
-    JSON.parse(String(encodeAlloc(make(Allocation, { ID: 'a', SignedIdentities: { t: 'x' } })))),
+    JSON.parse(
+      String(encodeAlloc(make(Allocation, { ID: 'a', SignedIdentities: { t: 'x' }, FirstAllocation: 'a' }))),
+    ),
   );
   assert.deepEqual(Object.keys(row), Object.keys(Allocation.fields));
 });

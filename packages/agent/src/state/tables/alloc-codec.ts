@@ -60,6 +60,7 @@ export const allocPosition = {
   NetworkStatus: 35,
   PreemptedAllocations: 36,
   SignedIdentities: 37,
+  FirstAllocation: 38,
 } as const satisfies Record<keyof Allocation, number>;
 
 type Packed = readonly unknown[];
@@ -161,6 +162,7 @@ function writeTail(alloc: Allocation): void {
   writeValue(alloc.NetworkStatus);
   writeValue(alloc.PreemptedAllocations);
   writeValue(alloc.SignedIdentities === undefined ? null : [alloc.SignedIdentities]);
+  if (alloc.FirstAllocation !== undefined) out.text(alloc.FirstAllocation);
 }
 
 function isUnset(transition: Allocation['DesiredTransition']): boolean {
@@ -198,7 +200,12 @@ export function unpackAlloc(parsed: unknown): Allocation {
       `a stored allocation has format ${JSON.stringify(list[0])}, but this version reads up to ${allocFormatVersion}: it was written by a newer version`,
     );
   }
-  const row = rowOf(list);
+  const row = withIdentities(rowOf(list), list);
+  const FirstAllocation = list[allocPosition.FirstAllocation] as string | undefined;
+  return FirstAllocation === undefined ? row : { ...row, FirstAllocation };
+}
+
+function withIdentities(row: Allocation, list: Packed): Allocation {
   const identities = list[allocPosition.SignedIdentities] as [Record<string, string> | null] | 0 | undefined;
   if (!identities) return row;
   // Responses show the fields in this order.

@@ -25,6 +25,7 @@ import { skipUnlessNightly } from '#testing';
 import { DockerDaemon } from './docker-box.ts';
 import { type Config, DockerFixture, never, openDriver, testImage } from './docker-fixture.ts';
 import { checkForeignPlatform, checkSkippedLayer } from './incomplete-images.ts';
+import { checkKeptContainers } from './kept-containers.ts';
 import { checkPartialLoads } from './partial-load.ts';
 import { registryUser, startRegistry } from './registry.ts';
 import { checkRepeatedCommands } from './repeated-checks.ts';
@@ -400,6 +401,9 @@ test('tasks join an existing network namespace, even after its holder container 
   assert.equal(daemon.docker('exec', `stays-${allocId}`, 'echo', 'running'), 'running');
   assert.equal((await docker.run(script, options, { network, taskName: 'two' })).output, expected);
 });
+
+test('a kept container starts again with the mounts, network and secrets of each allocation', (t) =>
+  checkKeptContainers(t, daemon));
 
 test('a repeated health check runs as if the daemon had started it', anyStore, (t) =>
   checkRepeatedCommands(new DockerFixture(t, daemon)),

@@ -8,6 +8,7 @@ import { type CommandContext, defineCommand } from '../../command.ts';
 import { suggested } from '../../compose-line.ts';
 import { type Api, connect } from '../../connection/api.ts';
 import type { Flags } from '../../flags.ts';
+import { confirmEvidentLoss, guardFlags } from '../../guard.ts';
 import { warnAboutChangedMounts } from './changed-mounts.ts';
 import { awaitProject } from './follow.ts';
 import { wantedAllocs } from './instances.ts';
@@ -65,6 +66,7 @@ const controlCommand = (verb: keyof typeof results, help: string) =>
       ...waitTimeoutFlag,
       wait: ignoredSwitch,
       'no-deps': ignoredSwitch,
+      yes: ignoredSwitch,
     },
     usesApi: true,
     flagsAnywhere: true,
@@ -90,7 +92,7 @@ export const stop = controlCommand(
   'stop',
   `
 Stops services, or all of a project, and waits until they have exited. They stay stopped, and raise no alert, until
-"compose start", "restart" or "up". Their volumes and replica counts remain, but not other files of their containers.`,
+"compose start", "restart" or "up". Their containers, volumes and replica counts remain.`,
 );
 
 /** The `serai compose start` command. */
@@ -105,20 +107,21 @@ A migration runs again only if it is named.`,
 export const restart = controlCommand(
   'restart',
   `
-Replaces the containers of services, or all of a project, as a release would, and waits until they are healthy. Changes
-to the files are not applied. A migration runs again only if it is named.`,
+Stops the containers of services, or all of a project, starts them again, and waits until they are healthy. Changes to
+the files are not applied. A migration runs again only if it is named.`,
 );
 
 /** The `serai compose rm` command. */
 export const rm = defineCommand({
   usage: 'compose rm [options] [<service>...]',
-  help: 'Does nothing without -stop, since the containers of stopped services are already removed.',
+  help: 'Removes the stopped containers of services, or all of a project. Their next start creates new ones.',
   flags: {
     ...composeGlobalFlags,
     file: { kind: 'list', hint: 'path', help: composeGlobalFlags.file.help },
-    force: { ...ignoredSwitch, alias: 'f' },
+    ...guardFlags,
+    force: { kind: 'bool', alias: 'f', help: 'The same as -yes.' },
     volumes: { ...ignoredSwitch, alias: 'v' },
-    stop: { kind: 'bool', alias: 's', help: 'Stop the services, as "compose stop" does.' },
+    stop: { kind: 'bool', alias: 's', help: 'Stop the services first, as "compose stop" does.' },
   },
   usesApi: true,
   flagsAnywhere: true,
@@ -127,9 +130,20 @@ export const rm = defineCommand({
     const api = connect(context, flags);
     if (flags.bool('volumes'))
       context.ui.warn('-volumes has no effect: anonymous volumes stay with their service');
-    if (flags.bool('stop') && (await findComposeJob(composeSession(api, context), id)))
-      return await controlServices(context, api, { id, verb: 'stop', services });
-    context.ui.output('No stopped containers');
+    const loss =
+      'This removes the stopped containers, and deletes the files that they have outside their volumes.';
+    await confirmEvidentLoss(context, loss, flags.bool('yes') || flags.bool('force'));
+    const job = await findComposeJob(composeSession(api, context), id);
+    const code =
+      job && flags.bool('stop') ? await controlServices(context, api, { id, verb: 'stop', services }) : 0;
+    if (code !== 0) return code;
+
+    const request = { params: { id }, body: { Services: services } };
+    const removed =
+      job && !job.Stop ? (await api.client.value(routes.project.removeContainers, request)).Services : [];
+    context.ui.output(
+      removed?.length ? `==> Removed the containers of ${removed.join(', ')}` : 'No stopped containers',
+    );
     return 0;
   },
 });

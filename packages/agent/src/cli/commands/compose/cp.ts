@@ -119,7 +119,9 @@ What is not copied into a volume is lost when the service restarts.`,
       else await copyAsEitherUser(context, copyAs);
     }
     if (to.service && !isInMount(job, service, posix.resolve('/', to.path, basename(from.path))))
-      ui.warn(`${to.path} is in no volume of ${service}, so a restart, stop or release deletes the copy`);
+      ui.warn(
+        `${to.path} is in no volume of ${service}, so a release that replaces the container deletes the copy`,
+      );
     return 0;
   },
 });

@@ -133,9 +133,9 @@ export const command = defineCommand({
   help: `
 Restarts the allocations of a job in batches. By default, running tasks restart in place. With -reschedule, the
 allocations are stopped and the scheduler replaces them, possibly on other nodes. A group with update.surge is
-replaced by default, new allocation first; -task, -all-tasks or -reschedule=false restarts it in place. In service and
-system jobs, each batch must be healthy again before the next begins, as the group's update block defines health. An
-interrupt skips the remaining batches.
+replaced by default, new allocation first, except in a Compose project; -task, -all-tasks or -reschedule=false restarts
+it in place. In service and system jobs, each batch must be healthy again before the next begins, as the group's update
+block defines health. An interrupt skips the remaining batches.
 
 Exits with 0 if all allocations were restarted, and 1 if one failed or the restart was aborted.`,
   flags: { ...verboseFlag, ...restartFlags },

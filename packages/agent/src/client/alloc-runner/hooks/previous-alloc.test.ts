@@ -29,6 +29,7 @@ async function inherited(failures: AppError[], Status = 'ready'): Promise<string
     localAllocs: {
       predecessorOf: () => 'previous',
       earlierWriters: () => [],
+      earlierContainerUsers: () => [],
       untilPredecessorsExit: () => Promise.resolve(),
       isLocal: () => false,
       readDisk: diskReader({ region: 'global', secretId: () => 'secret' }, { rpc }),

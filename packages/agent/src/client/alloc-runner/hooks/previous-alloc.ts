@@ -27,6 +27,8 @@ async function replacePrevious(context: AllocHookContext): Promise<void> {
     context.emit(taskEvents.hookMessage(`Waiting for allocation ${id.slice(0, 8)} to release a volume`));
     await localAllocs.untilTerminal(id, signal);
   }
+  for (const id of localAllocs.earlierContainerUsers(alloc).filter((each) => each !== previous))
+    await localAllocs.untilTerminal(id, signal);
   if (previous === '') return;
 
   await localAllocs.untilPredecessorsExit(alloc, signal, ({ ID, NodeName }) =>

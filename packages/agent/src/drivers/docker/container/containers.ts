@@ -12,11 +12,12 @@ import type { EngineClient } from '../engine/engine-client.ts';
 import { hasErrorCode } from '../engine/engine-error.ts';
 import { ContainerInspect, SystemInfo } from '../engine/objects.ts';
 import type { UsedImage } from '../image/image-store.ts';
-import { containerCreateRequest } from './create-request.ts';
+import { type CreateInput, containerCreateRequest, keptDefinition } from './create-request.ts';
 import { withExtraHosts } from './hosts-file.ts';
+import type { KeptContainers, KeptSlot } from './kept-containers.ts';
 import { containerLabels, containerName, stateDirLabel, taskIdLabel } from './labels.ts';
 import { checkMountSources, withoutMissingTimeZones } from './mount-sources.ts';
-import { containerMounts } from './mounts.ts';
+import { type BindMount, type ContainerMounts, containerMounts } from './mounts.ts';
 import { NewVolumes } from './new-volumes.ts';
 import { withSeccompProfiles } from './seccomp.ts';
 
@@ -39,6 +40,27 @@ const ContainerCreated = struct('ContainerCreated', { Id: str, Warnings: opt(lis
 const isLostLimit = (warning: string): boolean =>
   /support (memory limit|swap limit|CPU|PIDs limit)/i.test(warning);
 
+const createOptions = (
+  task: TaskStart,
+  report: StartContext['report'],
+): { readonly name: string } & CreateOptions => ({
+  name: containerName(task.taskName, task.allocId),
+  attempts: (task.config as DockerTaskConfig).container_exists_attempts || maxConflicts,
+  report,
+});
+
+/** Whether a mount's source is another in each allocation, and exists before the start. */
+const isOfAllocation = ({ source, inside, create }: BindMount, { allocId, mounts }: TaskStart): boolean =>
+  inside !== undefined ||
+  (!create && source.includes(allocId)) ||
+  mounts.some((mount) => mount.isGenerated && mount.source === source);
+
+/**
+ * Whether a kept container shares the shim of its pause container, which is then restarted with it. A crash loop must not
+ * reuse a shim, and other tasks would keep it alive.
+ */
+export const renewsShim = ({ siblings }: TaskStart): boolean => siblings === 0;
+
 /** Creates, inspects and removes Docker containers. */
 export class Containers {
   readonly #options: { readonly plugin: DockerPluginConfig; readonly coreMhz: number };
@@ -57,42 +79,16 @@ export class Containers {
 
   /** Creates a task's container and returns its ID. One from an earlier start is removed, so a task never runs twice. */
   async create(task: TaskStart, image: UsedImage, report: StartContext['report']): Promise<string> {
-    const config = task.config as DockerTaskConfig;
-    const { plugin } = this.#options;
-    const mounts = containerMounts(config, { task, plugin, hasSelinux: await this.hasSelinux() });
-    const binds = await withExtraHosts(withoutMissingTimeZones(mounts.binds, report), { task, config });
+    const mounts = await this.#mountsOf(task, report);
     const { isPodman } = await this.#engine.info();
-    // Podman reads a profile itself. Without the permission, the option is rejected below.
-    const security_opt =
-      plugin.allow_privileged && !isPodman
-        ? await withSeccompProfiles(config.security_opt)
-        : config.security_opt;
-    const input = {
-      ...this.#options,
-      task,
-      config: { ...config, security_opt },
-      isPodman,
-      cgroupParent: await this.cgroupParent(),
-      // A shim can keep the OOM watch of a container that exits at once, so a crash loop must not reuse one.
-      holderId: isPodman || task.isRestart ? undefined : await this.#holderId(task),
-      mounts: { ...mounts, binds },
-    };
-    const body = containerCreateRequest({ ...input, image: image.id });
-    await checkMountSources(binds, task.paths);
-    for (const { type, source, volume_options } of [...config.mount, ...config.mounts])
-      if (type === 'volume' && volume_options.external) await this.#checkVolumeExists(source);
-    for (const mount of isPodman ? [] : task.mounts)
-      await this.#newVolumes.fill(mount, (path) => this.#copyFromImage(task, image, mount.target, path));
-    const attempts = config.container_exists_attempts || maxConflicts;
-    const id = await this.#createFrom(image, {
-      name: containerName(task.taskName, task.allocId),
-      body,
-      attempts,
-      report,
-    });
+    // A shim can keep the OOM watch of a container that exits at once, so a crash loop must not reuse one.
+    const holderId = isPodman || task.isRestart ? undefined : (await this.#holderOf(task))?.Id;
+    const body = await this.#requestOf(task, { image: image.id, mounts, holderId });
+    await this.#prepareMounts(task, image, mounts);
+    const id = await this.#createFrom(image, { ...createOptions(task, report), body });
     try {
       // A container left by an earlier start was running until now, and could have swapped a source for a link.
-      await checkMountSources(binds, task.paths);
+      await checkMountSources(mounts.binds, task.paths);
     } catch (error) {
       await this.remove(id);
       throw error;
@@ -100,10 +96,106 @@ export class Containers {
     return id;
   }
 
-  /** Returns the ID of a task's pause container. If that is gone, the task's start reports it. */
-  async #holderId({ network }: TaskStart): Promise<string | undefined> {
+  /** Returns the ID of the container that is kept for a task, after the same checks. It creates one if there is none. */
+  async reuse(
+    task: TaskStart,
+    image: UsedImage,
+    {
+      kept,
+      firstAllocId,
+      report,
+    }: {
+      readonly kept: KeptContainers;
+      readonly firstAllocId: string;
+      readonly report: StartContext['report'];
+    },
+  ): Promise<string> {
+    const slot: KeptSlot = { firstAllocId, key: containerName(task.taskName, firstAllocId) };
+    const mounts = await this.#mountsOf(task, report);
+    // The order of the client's mounts can vary, and the engine sorts them itself.
+    const sorted = mounts.binds.toSorted((a, b) => (a.target < b.target ? -1 : 1));
+    const own = sorted.filter((bind) => isOfAllocation(bind, task));
+    const binds = sorted.map((bind) =>
+      own.includes(bind) ? { ...bind, source: kept.linkPath(slot, own.indexOf(bind)) } : bind,
+    );
+    const holder = await this.#holderOf(task);
+    // The engine stores the ID of the pause container, whose name changes with each allocation.
+    const network = task.network && holder ? { ...task.network, holder: holder.Id } : task.network;
+    const holderId = holder && renewsShim(task) && kept.owns(holder.Config.Labels) ? holder.Id : undefined;
+    const body = await this.#requestOf(
+      { ...task, network },
+      { image: image.id, mounts: { ...mounts, binds }, holderId },
+    );
+    await this.#prepareMounts(task, image, mounts);
+
+    const options = createOptions(task, report);
+    const id = await kept.provide(slot, {
+      name: options.name,
+      definition: keptDefinition(body, task),
+      targets: own.map(({ source }) => source),
+      create: (labels) =>
+        this.#createFrom(image, {
+          ...options,
+          body: { ...body, Labels: { ...(body['Labels'] as object), ...labels } },
+        }),
+      onOutdated: () =>
+        report(
+          'The container is replaced, without its files outside volumes: its settings or its network on this node have changed',
+        ),
+    });
+    // As in `create`.
+    await checkMountSources(mounts.binds, task.paths);
+    return id;
+  }
+
+  async #mountsOf(task: TaskStart, report: StartContext['report']): Promise<ContainerMounts> {
+    const config = task.config as DockerTaskConfig;
+    const { plugin } = this.#options;
+    const mounts = containerMounts(config, { task, plugin, hasSelinux: await this.hasSelinux() });
+    const binds = await withExtraHosts(withoutMissingTimeZones(mounts.binds, report), { task, config });
+    return { ...mounts, binds };
+  }
+
+  async #requestOf(
+    task: TaskStart,
+    parts: Pick<CreateInput, 'image' | 'mounts' | 'holderId'>,
+  ): Promise<Readonly<Record<string, unknown>>> {
+    const config = task.config as DockerTaskConfig;
+    const { plugin } = this.#options;
+    const { isPodman } = await this.#engine.info();
+    // Podman reads a profile itself. Without the permission, the option is rejected below.
+    const security_opt =
+      plugin.allow_privileged && !isPodman
+        ? await withSeccompProfiles(config.security_opt)
+        : config.security_opt;
+    return containerCreateRequest({
+      ...this.#options,
+      ...parts,
+      task,
+      config: { ...config, security_opt },
+      isPodman,
+      cgroupParent: await this.cgroupParent(),
+    });
+  }
+
+  /** Checks the sources of a task's mounts, and fills its new volumes. */
+  async #prepareMounts(task: TaskStart, image: UsedImage, { binds }: ContainerMounts): Promise<void> {
+    const config = task.config as DockerTaskConfig;
+    await checkMountSources(binds, task.paths);
+    for (const { type, source, volume_options } of [...config.mount, ...config.mounts])
+      if (type === 'volume' && volume_options.external) await this.#checkVolumeExists(source);
+    for (const mount of (await this.#engine.info()).isPodman ? [] : task.mounts)
+      await this.#newVolumes.fill(mount, (path) => this.#copyFromImage(task, image, mount.target, path));
+  }
+
+  /** Returns a task's pause container. If that is gone, the task's start reports it. */
+  async #holderOf({ network }: TaskStart): Promise<ContainerInspect | undefined> {
     if (!network?.holder) return undefined;
-    return (await this.inspect(network.holder).catch(() => undefined))?.Id;
+    return await this.inspect(network.holder).catch((error: unknown) => {
+      // A kept container would be replaced, since it names another pause container then.
+      if (!hasErrorCode(error, 'not-found')) throw error;
+      return undefined;
+    });
   }
 
   /**
@@ -197,11 +289,13 @@ export class Containers {
   /** Inspects a task's container. @throws AppError `not-found` if it is gone or belongs to another task */
   async find(
     containerId: string,
-    of: { readonly taskId: string; readonly stateDir: string },
+    of: { readonly taskId: string; readonly stateDir: string; readonly kept?: KeptContainers | undefined },
   ): Promise<ContainerInspect> {
     const container = await this.inspect(containerId);
     const labels = container.Config.Labels ?? {};
     if (labels[taskIdLabel] === of.taskId && labels[stateDirLabel] === of.stateDir) return container;
+    // The labels of a kept container are those of its first start, but its name has the allocation that uses it.
+    if (of.kept?.owns(labels) && container.Name.endsWith(`-${of.taskId.split('/')[0]}`)) return container;
     throw new AppError('not-found', 'its container belongs to another task; the directory may be a copy');
   }
 

@@ -78,6 +78,19 @@ export function containerCreateRequest(input: CreateInput): Readonly<Record<stri
   };
 }
 
+/**
+ * Returns the part of a create request that must be unchanged for a kept container to start again. The launcher supplies
+ * the values of variables, and the agent stops the container itself.
+ */
+export function keptDefinition(
+  request: Readonly<Record<string, unknown>>,
+  { env, owner, taskName }: TaskStart,
+): unknown {
+  const { Labels: _labels, Env: _env, StopSignal: _signal, StopTimeout: _timeout, ...settings } = request;
+  const names = Object.keys(env).filter((name) => !name.startsWith('NOMAD_'));
+  return [owner.namespace, owner.jobId, owner.groupName, taskName, names.sort(), settings];
+}
+
 function hostConfig({
   task,
   config,

@@ -17,9 +17,13 @@ export const taskIdLabel = 'serai.task_id';
 export const stateDirLabel = 'serai.state_dir';
 /** The key of the Docker container label that holds the ID of the node that created the container. */
 export const nodeIdLabel = 'serai.node_id';
+/** The key of the label that a kept container has: the ID of the allocation that its instance's containers began with. */
+export const firstAllocLabel = 'serai.first_alloc_id';
+/** The key of the label that holds the digest of what a kept container was created with. */
+export const definitionLabel = 'serai.definition';
 /** Nomad's label prefix, which monitoring tools look for. */
 const prefix = 'com.hashicorp.nomad.';
-/** The key of the Docker container label that holds the ID of the container's allocation. */
+/** The key of the Docker container label that holds the ID of the allocation that created the container. */
 export const allocIdLabel = `${prefix}alloc_id`;
 
 /** The labels that the patterns in `extra_labels` can select. */

@@ -9,6 +9,7 @@ import { hasErrorCode } from '../engine/engine-error.ts';
 import { ContainerInspect, ContainerStats } from '../engine/objects.ts';
 import type { UsedImage } from '../image/image-store.ts';
 import { LogCollector } from '../logs/log-collector.ts';
+import { clearTornLog } from '../logs/torn-log.ts';
 import type { ContainerWatcher } from './container-watch.ts';
 import type { Containers } from './containers.ts';
 import type { ContainerAddressing } from './driver-network.ts';
@@ -28,8 +29,10 @@ export interface DockerTaskOptions {
   readonly reach?: ContainerAddressing | undefined;
   readonly task: Pick<TaskStart, 'id' | 'taskName' | 'paths' | 'logs'>;
   readonly collectsLogs: boolean;
-  /** For a container adopted from Nomad: the time up to which its output is already in the log files, in Unix seconds. */
-  readonly adoptedAt?: string | undefined;
+  /** Whether the container stays when the task has ended, and may have run before. */
+  readonly isKept?: boolean;
+  /** As in `LogSource`. */
+  readonly outputSince?: string | undefined;
 }
 
 /** The Docker API client, exit watcher and other services with which the docker driver manages one task's container. */
@@ -74,23 +77,28 @@ export class DockerTask {
     return this.#hasEnded;
   }
 
-  /** Starts the container, and removes it if that fails. */
+  /** Starts the container, and removes it if that fails, unless it is kept. */
   async start(): Promise<void> {
-    const { containerId } = this;
+    const { containerId, isKept } = this.#options;
     const { engine, containers, watch, clock } = this.#deps;
     this.#lastCpu = { ...noSample, atMs: clock.monotonicMs() };
     try {
-      this.#follow();
+      if (isKept && this.#logs) await clearTornLog(await containers.inspect(containerId));
+      // Until a kept container has started, the daemon reports its previous exit.
+      if (!isKept) this.#follow();
       // The daemon buffers output until the log files are open.
       await Promise.all([
         engine.call('POST', `/containers/${containerId}/start`, { what: 'starting the container' }),
         this.#logs?.prepare(),
       ]);
       this.#logs?.start();
+      if (!isKept) return;
+      this.#follow();
+      void watch.inspect(containerId);
     } catch (error) {
       watch.remove(containerId);
       await this.#logs?.abandon();
-      await containers.remove(containerId);
+      await (isKept ? this.#signalIfRunning('SIGKILL') : containers.remove(containerId));
       throw error;
     }
   }
@@ -147,7 +155,8 @@ export class DockerTask {
     return usage;
   }
 
-  async destroy({ keepContainer }: { readonly keepContainer: boolean }): Promise<void> {
+  async destroy(options: { readonly keepContainer: boolean }): Promise<void> {
+    const keepContainer = options.keepContainer || this.#options.isKept;
     if (keepContainer && !this.#hasEnded) {
       await this.#signalIfRunning('SIGKILL');
       await this.wait();

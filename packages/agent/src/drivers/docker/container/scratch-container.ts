@@ -13,6 +13,7 @@ import type { EngineClient } from '../engine/engine-client.ts';
 import { FrameReader } from '../engine/frames.ts';
 import type { Containers } from './containers.ts';
 import { openExec } from './exec-process.ts';
+import type { KeptContainers } from './kept-containers.ts';
 import { copyMount } from './scratch-files.ts';
 import { launchedExec } from './secret-env.ts';
 
@@ -50,6 +51,7 @@ interface ScratchDependencies {
   readonly engine: EngineClient;
   readonly containers: Containers;
   readonly clock: Clock;
+  readonly kept: KeptContainers | undefined;
   readonly containerOf: (taskId: string) => string;
 }
 
@@ -129,7 +131,10 @@ export class ScratchContainers implements ScratchTasks {
 
     const Mounts: object[] = [];
     const Binds: string[] = [];
-    for (const [at, { Type, Name, Source, Destination: Target, RW }] of (original.Mounts ?? []).entries()) {
+    for (const [at, { Type, Name, Source: given, Destination: Target, RW }] of (
+      original.Mounts ?? []
+    ).entries()) {
+      const Source = (await this.#deps.kept?.targetOf(given)) ?? given;
       if (Type === 'tmpfs') Mounts.push({ Type, Target });
       else if ((await resolve(Source)) === (await realpath(volume)))
         Mounts.push(await newVolume(data, Target));

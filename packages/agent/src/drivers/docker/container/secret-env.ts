@@ -22,9 +22,12 @@ type ImageConfig = NonNullable<ImageInspect['Config']>;
 /** A task's configuration, with the command that replaces the one of its image's `HEALTHCHECK`. */
 export type LaunchConfig = DockerTaskConfig & { readonly healthcheckTest?: readonly string[] | undefined };
 
-/** Whether a container with this setup starts through the launcher, which exists for x64 and arm64. */
+/** Whether this installation has the launcher, which exists for x64 and arm64. */
+export const hasLauncher = (): boolean => existsSync(launcherBinary());
+
+/** Whether a container with this setup needs the launcher for its secrets. */
 export const usesLauncher = ({ secretNames = [] }: TaskSetup): boolean =>
-  secretNames.length > 0 && existsSync(launcherBinary());
+  secretNames.length > 0 && hasLauncher();
 
 const publicEnv = ({ env, secretNames }: TaskSetup): TaskSetup['env'] =>
   Object.fromEntries(Object.entries(env).filter(([name]) => !secretNames?.includes(name)));
@@ -42,14 +45,17 @@ function launchedHealthcheck(image: ImageConfig): readonly string[] | undefined 
   return command.length > 0 ? ['CMD', launcher, ...command] : undefined;
 }
 
-/** Writes the launcher and the secret variables, and returns the task as the engine may see it. */
+/**
+ * Writes the launcher and the secret variables, and returns the task as the engine may see it. A kept container gets all
+ * its variables that way, since the engine has those of its first start.
+ */
 export async function withLauncher(task: TaskStart, image: ImageConfig): Promise<TaskStart> {
   const { env, secretNames = [], paths } = task;
   const config = task.config as DockerTaskConfig;
   const allocDir = dirname(paths.sharedDir);
   await new SafeDir(allocDir).writeFile(
     relative(allocDir, join(paths.taskDir, environmentSource)),
-    secretNames.map((name) => `${name}=${env[name]}\0`).join(''),
+    (task.firstAllocId ? Object.keys(env) : secretNames).map((name) => `${name}=${env[name]}\0`).join(''),
     // Only the engine knows the ID of the image's user.
     { mode: 0o444 },
   );

@@ -8,6 +8,7 @@ import type { DockerPluginConfig } from '../config/plugin-config.ts';
 import type { EngineClient } from '../engine/engine-client.ts';
 import { ContainerSummary } from '../engine/objects.ts';
 import type { Containers } from './containers.ts';
+import { isKept } from './kept-containers.ts';
 import { allocIdLabel, nodeIdLabel, taskIdLabel } from './labels.ts';
 
 /**
@@ -86,7 +87,7 @@ export class ContainerSweeper {
         query: { all: true, filters },
       });
       const context = { ...client, isOurs, nowMs: clock.nowMs(), graceMs, keepsEnded: !this.#gc.container };
-      for (const container of all.filter((each) => isDangling(each, context))) {
+      for (const container of all.filter((each) => !isKept(each.Labels) && isDangling(each, context))) {
         const of = { container: container.Names?.[0] ?? container.Id, dry_run: isDry };
         log.warn('removing a dangling container', of);
         if (isDry) continue;

@@ -5,7 +5,7 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { nullLogger, systemClock } from '#base';
+import { AppError, dayMs, nullLogger, systemClock } from '#base';
 import { VirtualClock } from '#testing';
 import type { EngineClient } from '../engine/engine-client.ts';
 import { ImageOwners } from './image-owners.ts';
@@ -50,4 +50,26 @@ test('an image that was unused when the agent stopped is removed by the next, un
   await clock.advance(1_000);
   await saved('{}');
   assert.deepEqual(deleted, ['/images/old']);
+});
+
+test('an image that a stopped container has is removed after that container', async () => {
+  const clock = new VirtualClock();
+  const results: string[] = [];
+  let hasContainer = true;
+  const call = async (): Promise<void> => {
+    results.push(hasContainer ? 'refused' : 'removed');
+    if (hasContainer) throw new AppError('conflict', 'the image is being used by a stopped container');
+  };
+  const engine = { call, read: async () => ({ Id: 'id', RepoTags: ['other'] }) } as unknown as EngineClient;
+  const store = new ImageStore(
+    { removes: true, delayMs: 1_000 },
+    { engine, clock, log: nullLogger, owners: new ImageOwners(undefined) },
+  );
+  const image = { id: 'id', name: 'web', isReplaceable: true };
+  await store.keep(image, 'task');
+  store.release(image, 'task');
+  await clock.advance(60_000);
+  hasContainer = false;
+  await clock.advance(dayMs);
+  assert.deepEqual(results, ['refused', 'removed']);
 });

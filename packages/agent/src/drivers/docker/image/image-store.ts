@@ -15,6 +15,9 @@ import type { ImageOwners } from './image-owners.ts';
 /** Maximum number of a repository's local images that a node tags to keep them. The oldest unused ones lose that tag. */
 const maxProtectedImages = 10;
 
+/** Milliseconds after which the removal of an image that a container still has, such as a kept one, is tried again. */
+const removalRetryMs = 3_600_000;
+
 const Container = struct('Container', { Id: str, Config: ImageConfig });
 
 /** The Docker image that a task's container runs from. */
@@ -198,14 +201,16 @@ export class ImageStore {
     if (unused || this.#entries.size > 0) this.#saveUnused();
   }
 
-  #scheduleRemoval(id: string, entry: Entry): void {
+  #scheduleRemoval(id: string, entry: Entry, delayMs = this.#options.delayMs): void {
     const remove = (): void => {
-      entry.removal = this.#remove(id, entry).finally(() => {
-        this.#entries.delete(id);
+      entry.removal = this.#remove(id, entry).then((isInUse) => {
+        entry.removal = undefined;
+        if (isInUse) this.#scheduleRemoval(id, entry, removalRetryMs);
+        else this.#entries.delete(id);
         this.#saveUnused();
       });
     };
-    entry.timer = this.#clock.after(this.#options.delayMs, remove, { unref: true });
+    entry.timer = this.#clock.after(delayMs, remove, { unref: true });
   }
 
   #saveUnused(): void {
@@ -228,8 +233,8 @@ export class ImageStore {
     return entry;
   }
 
-  /** Removes an image by the names that tasks used, and then by ID if it has no tags left. */
-  async #remove(id: string, { names }: Entry): Promise<void> {
+  /** Removes an image by the names that tasks used, and then by ID if it has no tags left. Returns whether a container prevents that. */
+  async #remove(id: string, { names }: Entry): Promise<boolean> {
     const what = 'removing an image that no task uses';
     try {
       for (const name of names)
@@ -237,16 +242,18 @@ export class ImageStore {
           await this.#engine.call('DELETE', `/images/${name}`, { what });
       const left = await this.find(id);
       // Deleting by ID would also remove a tag that somebody else has set.
-      if (left?.RepoTags?.length) return;
+      if (left?.RepoTags?.length) return false;
       if (left) await this.#engine.call('DELETE', `/images/${id}`, { what });
       await this.#owners.forget(id);
       this.#log.info('removed an image that no task uses', { image: [...names].join(', ') });
+      return false;
     } catch (error) {
       // Other containers or tags still refer to it.
       this.#log.debug('failed to remove an unused image', {
         image: id,
         reason: AppError.from(error).message,
       });
+      return hasErrorCode(error, 'conflict');
     }
   }
 }

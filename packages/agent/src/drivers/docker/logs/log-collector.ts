@@ -50,8 +50,8 @@ const StoredCheckpoint = struct('checkpoint', {
 export interface LogSource {
   readonly containerId: string;
   readonly tty: boolean;
-  /** For an adopted container: the time up to which its output is already in the files, in Unix seconds. */
-  readonly adoptedAt?: string | undefined;
+  /** For an adopted or kept container: the time up to which its output is already in log files, in Unix seconds. */
+  readonly outputSince?: string | undefined;
   readonly task: Pick<TaskStart, 'taskName' | 'paths' | 'logs'>;
 }
 
@@ -100,7 +100,7 @@ export class LogCollector {
     deps: { readonly engine: EngineClient; readonly clock: Clock; readonly log: Logger },
   ) {
     this.#source = source;
-    this.#tracker = new ReadPositionTracker({ ...startPosition, since: source.adoptedAt ?? '' });
+    this.#tracker = new ReadPositionTracker({ ...startPosition, since: source.outputSince ?? '' });
     this.#engine = deps.engine;
     this.#clock = deps.clock;
     this.#log = deps.log;

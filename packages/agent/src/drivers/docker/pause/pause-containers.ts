@@ -4,10 +4,11 @@
 
 import { existsSync, readlinkSync, statSync } from 'node:fs';
 import { AppError, type Clock, type Logger } from '#base';
-import type { NetworkNamespace, NetworkNamespaceManager } from '../../contract.ts';
+import type { NetworkNamespace, NetworkNamespaceManager, TaskStart } from '../../contract.ts';
 import { pauseContainerName } from '../config/permissions.ts';
 import type { DockerPluginConfig } from '../config/plugin-config.ts';
 import type { Containers } from '../container/containers.ts';
+import type { KeptContainers } from '../container/kept-containers.ts';
 import { allocIdLabel, nodeIdLabel } from '../container/labels.ts';
 import type { EngineClient } from '../engine/engine-client.ts';
 import { findRegistryLogin } from '../image/credentials.ts';
@@ -34,6 +35,7 @@ type AdoptRequest = Parameters<NetworkNamespaceManager['adopt']>[0];
 export interface PauseContainerDependencies {
   readonly engine: EngineClient;
   readonly containers: Containers;
+  readonly kept: KeptContainers | undefined;
   readonly images: ImageStore;
   readonly clock: Clock;
   readonly log: Logger;
@@ -62,23 +64,13 @@ export class PauseContainers implements NetworkNamespaceManager {
   }
 
   /** Starts a pause container that enters the namespace itself. Docker can only join the network of another container. */
-  async adopt({ allocId, hostname, path }: AdoptRequest): Promise<NetworkNamespace | null> {
+  async adopt(request: AdoptRequest): Promise<NetworkNamespace | null> {
+    const { allocId, hostname, path } = request;
     const { engine, log } = this.#deps;
     try {
       if ((await engine.info()).isPodman)
         throw new AppError('unsupported', 'Podman creates its own network namespaces');
-      const id = await this.#start(await this.#makeImage(), {
-        allocId,
-        hostname,
-        user: '0:0',
-        host: {
-          // This spares Docker from creating a namespace, which is the slowest step. The process leaves the host's immediately.
-          NetworkMode: 'host',
-          CapAdd: ['SYS_ADMIN'],
-          Mounts: [{ Type: 'bind', Source: path, Target: pauseNetworkPath, ReadOnly: true }],
-        },
-      });
-      await this.#untilIn(path, (await this.#deps.containers.inspect(id)).State.Pid);
+      await this.#enter(request);
       return { path, holder: pauseContainerName(allocId), hostname };
     } catch (error) {
       const failure = AppError.from(error);
@@ -86,19 +78,50 @@ export class PauseContainers implements NetworkNamespaceManager {
       if (failure.code === 'unavailable' && failure.context?.['status'] === undefined) throw error;
       this.#mayAdopt = false;
       log.info('Docker creates the network namespaces of groups itself', { reason: failure.message });
-      await this.#deps.containers.remove(pauseContainerName(allocId));
+      await this.destroy(allocId, null);
       return null;
     }
   }
 
+  /** Starts a pause container in a namespace. Kept containers name theirs by ID, so that one is kept too. */
+  async #enter({ allocId, firstAllocId, hostname, path }: AdoptRequest): Promise<void> {
+    const { containers, kept } = this.#deps;
+    const create = async (Source: string, labels = {}): Promise<string> =>
+      await this.#create(await this.#makeImage(), {
+        allocId,
+        hostname,
+        labels,
+        user: '0:0',
+        host: {
+          // This spares Docker from creating a namespace, which is the slowest step. The process leaves the host's immediately.
+          NetworkMode: 'host',
+          CapAdd: ['SYS_ADMIN'],
+          Mounts: [{ Type: 'bind', Source, Target: pauseNetworkPath, ReadOnly: true }],
+        },
+      });
+    const slot = firstAllocId && { firstAllocId, key: pauseContainerName(firstAllocId) };
+    const id =
+      slot && kept
+        ? await kept.provide(slot, {
+            name: pauseContainerName(allocId),
+            definition: hostname,
+            targets: [path],
+            create: (labels) => create(kept.linkPath(slot, 0), labels),
+          })
+        : await create(path);
+    await this.#start(id, allocId);
+    await this.#untilIn(path, (await containers.inspect(id)).State.Pid);
+  }
+
   async create({ allocId, hostname }: { allocId: string; hostname: string }): Promise<NetworkNamespace> {
     const isOwn = this.#plugin.infra_image === '';
-    const id = await this.#start(isOwn ? await this.#makeImage() : await this.#fetchImage(), {
+    const id = await this.#create(isOwn ? await this.#makeImage() : await this.#fetchImage(), {
       allocId,
       hostname,
       user: isOwn ? nobody : undefined,
       host: { NetworkMode: 'none' },
     });
+    await this.#start(id, allocId);
     const { NetworkSettings, State } = await this.#deps.containers.inspect(id);
     // Only rootless Podman's own mount namespace has the file that it names.
     const path =
@@ -106,19 +129,28 @@ export class PauseContainers implements NetworkNamespaceManager {
     return { path, holder: pauseContainerName(allocId), hostname };
   }
 
-  /** Restarts a pause container that has stopped, such as with the daemon. Returns whether it did. */
-  async revive(allocId: string, { path, holder, hostname }: NetworkNamespace): Promise<boolean> {
-    if (holder === null || this.#plugin.driver !== 'docker' || !existsSync(path)) return false;
-    const { containers } = this.#deps;
-    const isThere = await containers.inspect(holder).then(
+  /** Restarts a task's pause container if it has stopped, such as with the daemon. Returns whether it did. */
+  async revive({ allocId, firstAllocId, network }: TaskStart): Promise<boolean> {
+    if (!network?.holder || this.#plugin.driver !== 'docker' || !existsSync(network.path)) return false;
+    const isThere = await this.#deps.containers.inspect(network.holder).then(
       ({ State }) => State.Running,
       () => false,
     );
-    return !isThere && (await this.adopt({ allocId, hostname, path })) !== null;
+    return !isThere && (await this.adopt({ ...network, allocId, firstAllocId })) !== null;
   }
 
-  /** Creates and starts a pause container, and returns its ID. */
-  async #start(
+  /** Restarts a task's pause container if it is a kept one, which gives it a new shim. The network namespace stays. */
+  async renew({ allocId, firstAllocId, network }: TaskStart): Promise<void> {
+    const { containers, kept } = this.#deps;
+    const found = network?.holder
+      ? await containers.inspect(network.holder).catch(() => undefined)
+      : undefined;
+    if (network && found && kept?.owns(found.Config.Labels))
+      await this.#enter({ ...network, allocId, firstAllocId });
+  }
+
+  /** Creates a pause container, and returns its ID. */
+  async #create(
     image: string,
     of: {
       readonly allocId: string;
@@ -126,14 +158,15 @@ export class PauseContainers implements NetworkNamespaceManager {
       /** The user for the built-in image. Undefined for the operator's `infra_image`. */
       readonly user: string | undefined;
       readonly host: Readonly<Record<string, unknown>>;
+      readonly labels?: Readonly<Record<string, string>>;
     },
   ): Promise<string> {
-    const { engine, containers, nodeId } = this.#deps;
-    const id = await containers.createAs(pauseContainerName(of.allocId), {
+    const { containers, nodeId } = this.#deps;
+    return await containers.createAs(pauseContainerName(of.allocId), {
       Image: image,
       ...(of.user === undefined ? {} : { Entrypoint: [pausePath], User: of.user }),
       Hostname: of.hostname,
-      Labels: { [allocIdLabel]: of.allocId, [nodeIdLabel]: await nodeId() },
+      Labels: { [allocIdLabel]: of.allocId, [nodeIdLabel]: await nodeId(), ...of.labels },
       HostConfig: {
         CapDrop: ['ALL'],
         SecurityOpt: ['no-new-privileges'],
@@ -142,12 +175,14 @@ export class PauseContainers implements NetworkNamespaceManager {
         ...of.host,
       },
     });
+  }
+
+  async #start(id: string, allocId: string): Promise<void> {
     try {
       const what = 'starting the container that holds the network of the group';
-      await engine.call('POST', `/containers/${id}/start`, { what });
-      return id;
+      await this.#deps.engine.call('POST', `/containers/${id}/start`, { what });
     } catch (error) {
-      await containers.remove(id);
+      await this.destroy(allocId, null);
       throw error;
     }
   }
@@ -163,7 +198,9 @@ export class PauseContainers implements NetworkNamespaceManager {
   }
 
   async destroy(allocId: string, namespace: NetworkNamespace | null): Promise<void> {
-    await this.#deps.containers.remove(namespace?.holder ?? pauseContainerName(allocId));
+    const { containers, kept } = this.#deps;
+    const name = namespace?.holder ?? pauseContainerName(allocId);
+    await (kept ? kept.release(name) : containers.remove(name));
   }
 
   /** Returns the ID that the daemon computed from the image's content, which is the same for each load. */

@@ -15,8 +15,9 @@ type AllocStamps = Pick<
  * memory-efficient layout.
  */
 export function allocRow(from: Allocation, stamps: AllocStamps): Allocation {
-  // Only imported ones have them.
-  if (from.SignedIdentities !== undefined) return { ...from, ...stamps };
+  // Only imported ones and those of Compose services have these fields.
+  if (from.SignedIdentities !== undefined || from.FirstAllocation !== undefined)
+    return { ...from, ...stamps };
   return {
     ID: from.ID,
     Namespace: from.Namespace,
@@ -54,5 +55,5 @@ export function allocRow(from: Allocation, stamps: AllocStamps): Allocation {
     AllocModifyIndex: stamps.AllocModifyIndex,
     CreateTime: stamps.CreateTime,
     ModifyTime: stamps.ModifyTime,
-  } satisfies Required<Omit<Allocation, 'SignedIdentities'>>;
+  } satisfies Required<Omit<Allocation, 'SignedIdentities' | 'FirstAllocation'>>;
 }

@@ -6,6 +6,7 @@ import { isTemplateEnvName, unsettableNameError } from '#model';
 import { uniqueItems } from '../read/merge.ts';
 import { keyValuePairs, mappingOf, scalarString, stringMap, type YamlMapping } from '../read/values.ts';
 import { attribute, type HclNode, isNormalized } from './hcl.ts';
+import { mayConcealLiteral } from './legacy.ts';
 import type { Resolved } from './marks.ts';
 import type { ComposeService, ServiceContext } from './service-context.ts';
 
@@ -83,18 +84,10 @@ export class ServiceEnvironment {
     // Hiding a fragment of a value that the job has shown so far would only restart the task.
     const isPublic = shown.includes(plain)
       ? !use || isLiteral(use)
-      : isLiteral(use) && !this.#hidesLiterals(shown);
+      : isLiteral(use) && !mayConcealLiteral(shown, this.#context);
     // HCL would normalize the text.
     if (word !== '' && !(isPublic && isNormalized(word))) return this.#referenceTo(word, use);
     return setting.escapes ? plain : this.#withLiteralDollars(word);
-  }
-
-  /** Whether a setting of the running task may conceal a literal, as Serai 0.6.0 did if it was also a variable's value. */
-  #hidesLiterals(earlier: readonly string[]): boolean {
-    const { concealedLiterals = [], serviceName } = this.#context;
-    return (
-      concealedLiterals.includes(serviceName) && earlier.some((word) => /\$\{COMPOSE_(?!DOLLAR)/.test(word))
-    );
   }
 
   /** The client expands a check twice. Only the last pass has a template's variables, so the `$` must be one of those. */

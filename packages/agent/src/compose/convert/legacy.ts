@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Finds the data of projects from Serai 0.3.0 to 0.5.0, and refuses to change silently what their files mean. Pure.
+// Finds the data of projects from Serai 0.3.0 to 0.6.0, and refuses to change silently what their files mean. Pure.
 
 import { hostVolumePrefixes, legacyFilesDirectory, mountModeKey, multiWriterMode } from '#model';
 import type { ComposeMount } from '../read/values.ts';
@@ -47,3 +47,10 @@ export function checkKeepsRestarts(
       'error',
     );
 }
+
+/** Whether a setting of the running task may conceal a literal, as Serai 0.6.0 did if it was also a variable's value. */
+export const mayConcealLiteral = (
+  earlier: readonly string[],
+  { concealedLiterals = [], serviceName }: ServiceContext,
+): boolean =>
+  concealedLiterals.includes(serviceName) && earlier.some((word) => /\$\{COMPOSE_(?!DOLLAR)/.test(word));

@@ -73,6 +73,8 @@ const ours = new Set([
   'POST /v1/projects',
   'PUT /v1/project/:x/rollback',
   'POST /v1/project/:x/rollback',
+  'PUT /v1/project/:x/remove-containers',
+  'POST /v1/project/:x/remove-containers',
   'PUT /v1/project/:x/scale',
   'POST /v1/project/:x/scale',
   'PUT /v1/project/:x/env',

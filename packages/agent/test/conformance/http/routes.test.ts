@@ -43,6 +43,7 @@ const valid: Readonly<Record<string, { readonly query?: string; readonly body?: 
   'jobs.register': { body: { Job: { ID: 'x1' } } },
   'project.release': { body: { Job: { ID: 'x1' } } },
   'project.rollback': { body: {} },
+  'project.remove-containers': { body: {} },
   'project.env': { body: {} },
   'project.scale': { body: {} },
   'project.control': { body: {} },

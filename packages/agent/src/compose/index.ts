@@ -27,7 +27,7 @@ export { composeJobOf } from './release/converted-job.ts';
 export { composeDown } from './release/down.ts';
 export type { UpRequest } from './release/existing-project.ts';
 export { hostSettingNotes } from './release/host-settings.ts';
-export type { ReleaseLoss } from './release/losses.ts';
+export { otherFiles, type ReleaseLoss } from './release/losses.ts';
 export { composeBuild, composePull } from './release/new-images.ts';
 export { previewRelease } from './release/preview.ts';
 export { servicesOfProfiles } from './release/profiles.ts';

@@ -156,7 +156,12 @@ export const ProjectPlace = struct('ProjectPlace', {
 export interface ProjectPlace extends Static<typeof ProjectPlace> {}
 
 /** The files that a release comes from, relative to the project's directory and in their order. */
-export const ProjectFiles = struct('ProjectFiles', { Compose: list(str), Env: list(str) });
+export const ProjectFiles = struct('ProjectFiles', {
+  Compose: list(str),
+  Env: list(str),
+  /** The project's directory in its Git repository, if it has one. */
+  Directory: opt(str),
+});
 export interface ProjectFiles extends Static<typeof ProjectFiles> {}
 
 const summary = {

@@ -45,6 +45,8 @@ test('data that stays behind needs -yes, unless its service is only removed', ()
   assert.deepEqual(left({ web, db: { ...db, volumes: ['data:/elsewhere'] } }), []);
   assert.deepEqual(left({ web, db: { ...db, volumes: ['other:/data'] } }), ['/data -yes']);
   assert.deepEqual(left({ web, db: { ...db, volumes: ['data:/data', 'other:/var/db'] } }), ['/var/db -yes']);
+  const backup = { ...web, volumes: ['data:/data:ro'] };
+  assert.deepEqual(left({ web, backup, db: { ...db, volumes: ['other:/data'] } }), ['/data -yes']);
   assert.deepEqual(left({ web, postgres: db }), ['/var/db -yes']);
   assert.deepEqual(left({ web }), ['/data -remove-orphans', '/var/db -remove-orphans']);
 });
@@ -65,6 +67,12 @@ test('other Compose files or env files are a loss, but an absent .env or record 
   assert.deepEqual(filesToRecord(production, { ...production, Env: [] }), production);
   assert.equal(texts(files(base), files(base, '.env')), '');
   assert.equal(texts(undefined, production), '');
+
+  assert.equal(texts(files(base, '../prod.env'), files(base, 'prod.env')), '');
+  assert.match(texts(files(base, '../.env'), files(base, '.env')), /pass -env-file ..\/.env$/);
+  const deployed = { ...files(base), Directory: 'deploy/' };
+  assert.match(texts(deployed, { ...files(base), Directory: '.' }), /pass -f deploy\/compose.yaml$/);
+  assert.equal(texts(deployed, files(base)), '');
 });
 
 test('a release names the routes and ports that it adds or loses', () => {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // What a release loses although its command doesn't name that: services, data, and the settings of other files. Pure.
 
+import { posix } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { Job, ProjectFiles } from '@serai/api';
 import {
@@ -32,20 +33,25 @@ export function removedServices(previous: Job | undefined, next: Job): ReleaseLo
 }
 
 /**
- * Returns the data that no service of the next job mounts. That of a removed service goes with the removal, unless the
- * release adds one too, which may be the same under a new name.
+ * Returns the data that no service of the next job mounts, or that a service exchanges for another volume. That of a removed
+ * service goes with the removal, unless the release adds one too, which may be the same under a new name.
  */
 export function dataLeftBehind(previous: Job | undefined, submitted: Job): ReleaseLoss[] {
   if (!previous) return [];
   const { Namespace, Release = null } = previous;
   const next = withImageVolumes(withCreatedVolumes({ ...submitted, Namespace, Release }));
-  const mounted = new Set(projectMounts(next).map(({ Source }) => Source));
+  const mounts = projectMounts(next);
+  const isLeft = ({ Service, Target, Source }: (typeof mounts)[number]): boolean => {
+    const own = mounts.filter((each) => each.Service === Service);
+    const users = own.some((each) => each.Target === Target) ? own : mounts;
+    return !users.some((each) => each.Source === Source);
+  };
   const before = new Set(serviceNames(previous));
   const after = new Set(serviceNames(next));
   const mayRename = !after.isSubsetOf(before);
 
   return projectMounts(previous)
-    .filter(({ Kind, Source }) => Kind !== 'path' && !mounted.has(Source))
+    .filter((mount) => mount.Kind !== 'path' && isLeft(mount))
     .map(({ Service, Target, Source }) => {
       const isPerReplica = volumeBlocksOf(previous).some(
         ([, each]) => each.PerAlloc && each.Source === Source,
@@ -66,6 +72,9 @@ export function dataLeftBehind(previous: Job | undefined, submitted: Job): Relea
 export const filesToRecord = (recorded: ProjectFiles | undefined, given: ProjectFiles): ProjectFiles =>
   given.Env?.length ? given : { ...given, Env: recorded?.Env ?? [] };
 
+/** Returns what identifies an env file. Each machine keeps it somewhere else, but the project's own `.env` is only there. */
+const envFileName = (path: string): string => (path === '../.env' ? path : path.replace(/^\.\.\//, ''));
+
 /** Returns a loss for each kind of file of which a release has another set than the last one. */
 export function otherFiles(
   recorded: ProjectFiles | undefined,
@@ -73,12 +82,21 @@ export function otherFiles(
 ): ReleaseLoss[] {
   if (!recorded || !given) return [];
   const envFilesOf = ({ Env }: ProjectFiles): readonly string[] => (Env?.length ? Env : ['.env']);
+  // A copy of the files without Git doesn't know its directory.
+  const hasDirectories = recorded.Directory !== undefined && given.Directory !== undefined;
+  const composeFilesOf = ({ Compose, Directory = '' }: ProjectFiles): readonly string[] =>
+    (Compose ?? []).map((path) => (hasDirectories && path !== '-' ? posix.join(Directory, path) : path));
   const sets = [
-    { flag: '-f', before: recorded.Compose ?? [], now: given.Compose ?? [] },
-    { flag: '-env-file', before: envFilesOf(recorded), now: envFilesOf(filesToRecord(recorded, given)) },
+    { flag: '-f', before: composeFilesOf(recorded), now: composeFilesOf(given), key: String },
+    {
+      flag: '-env-file',
+      before: envFilesOf(recorded),
+      now: envFilesOf(filesToRecord(recorded, given)),
+      key: envFileName,
+    },
   ];
   return sets
-    .filter(({ before, now }) => !isDeepStrictEqual(before, now))
+    .filter(({ before, now, key }) => !isDeepStrictEqual(before.map(key), now.map(key)))
     .map(({ flag, before, now }) => ({
       text: `This release comes from ${now.join(', ')}, but the last one came from ${before.join(', ')}. To use those, pass ${before.map((path) => `${flag} ${path}`).join(' ')}`,
       flag: '-yes',

@@ -20,6 +20,7 @@ import type { ComposeFile } from '../read/document.ts';
 import { mappingOf } from '../read/values.ts';
 import type { ServiceSelection, UpRequest } from './existing-project.ts';
 import type { Inspection } from './inspect.ts';
+import { checkKeptRoutes } from './kept-routes.ts';
 import type { ReleasePlan } from './plan.ts';
 
 /** Returns the services of a project's files, whatever their profiles. */
@@ -116,6 +117,10 @@ export function narrowedPlan(
   };
   const Meta = previous ? keptMeta(previous, plan.job, kept) : plan.job.Meta;
 
+  const job = { ...plan.job, Meta, TaskGroups: merged(plan.job.TaskGroups) };
+  const keptNames = kept.map(({ Name }) => Name);
+  if (previous && kept.length > 0) checkKeptRoutes({ previous, whole: plan.job, next: job, kept: keptNames });
+
   const services = new Set(serviceNames(own));
   const others = [...tasksOf(plan.job), ...kept].filter(({ Name }) => !services.has(Name));
   const only = <T>(
@@ -126,7 +131,7 @@ export function narrowedPlan(
   return {
     ...plan,
     spec: { ...plan.spec, Meta, TaskGroups: merged(plan.spec.TaskGroups) },
-    job: { ...plan.job, Meta, TaskGroups: merged(plan.job.TaskGroups) },
+    job,
     stack: {
       ...plan.stack,
       builds: only(builds),
@@ -136,6 +141,6 @@ export function narrowedPlan(
     findings: plan.findings.filter(({ text }) => !others.some(({ Name }) => text.startsWith(`${Name}: `))),
     items: only(plan.items, bindingsOf(own)),
     pulled: plan.pulled.filter((name) => findTaskGroup(own, name)),
-    kept: kept.map(({ Name }) => Name),
+    kept: keptNames,
   };
 }

@@ -4,7 +4,7 @@
 
 import type { IngressMiddleware, Job } from '@serai/api';
 import { isMiddlewareService, isProjectJob, isSecretMiddlewareOption, middlewareTagPrefix } from '#model';
-import { jobServices } from './job-services.ts';
+import { type JobService, jobServices } from './job-services.ts';
 import type { TraefikLabels } from './labels.ts';
 import { dispensableMiddlewares } from './middleware-kinds.ts';
 import {
@@ -79,6 +79,26 @@ function sharedMiddlewares(job: Job): ReadonlyMap<string, MiddlewareDefinition> 
   const definitions = middlewareDefinitions(sets, '');
   known.set(job, definitions);
   return definitions;
+}
+
+/** Returns the groups of a project that have a route, each with whether one of those has a priority tag. */
+export function routedGroups(job: Job): ReadonlyMap<string, { readonly isRanked: boolean }> {
+  const routed = jobServices(job).filter(({ service }) => valuesOf(service.Tags, 'ingress.host=').length > 0);
+  const hasRank = ({ service }: JobService): boolean =>
+    [priorityPrefix, ruleLengthPrefix].some((prefix) => valuesOf(service.Tags, prefix).length > 0);
+  const byGroup = Map.groupBy(routed, ({ group }) => group.Name);
+  return new Map([...byGroup].map(([name, services]) => [name, { isRanked: services.some(hasRank) }]));
+}
+
+/** Returns the middlewares that a project's routes name and none of its services defines, each with a group that uses it. */
+export function undefinedMiddlewares(job: Job): ReadonlyMap<string, string> {
+  return new Map(
+    jobServices(job).flatMap(({ group, service: { Tags } }) => {
+      const { publication } = parseIngressTags(Tags);
+      const chain = publication && projectPublication(publication, Tags, [job]).policy.Middlewares;
+      return (chain ?? []).flatMap(({ Kind, Name }) => (Kind === 'reference' ? [[Name, group.Name] as const] : []));
+    }),
+  );
 }
 
 /**

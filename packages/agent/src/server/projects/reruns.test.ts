@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { type Job, Project_Control, Project_Down, Project_Rollback, type ReleaseOptions } from '@serai/api';
 import { must } from '#base';
+import { findProject } from '#state';
 import { mockProjectJob, TestCluster, TestProject } from '#testing';
 
 const JobID = 'shop';
@@ -78,4 +79,27 @@ test('a rollback starts no service with a profile that was removed or shut down'
     assert.match(await rollback(), /belongs to a profile, so it stays stopped/);
     assert.deepEqual([await project.running(), await runs()], ['one:a', 1]);
   }
+});
+
+test('a rollback undoes the last release of the code, and keeps a service of a profile that was started since', async (t) => {
+  const cluster = await TestCluster.start(t);
+  const project = await new TestProject(cluster).addNode();
+  const release = (job: Job) => project.ends(project.submit(job, 'a', { OptionalGroups: ['page'] }));
+  const two = mockProjectJob('two');
+  const web = must(two.TaskGroups?.[0], 'group');
+  const page = { ...web, Name: 'page', Tasks: (web.Tasks ?? []).map((task) => ({ ...task, Name: `page-${task.Name}` })) };
+  await release(mockProjectJob('one'));
+  await release(two);
+  await release({ ...two, TaskGroups: [...(two.TaskGroups ?? []), page] });
+  const pages = () =>
+    cluster.state
+      .allocsByJob('default', JobID)
+      .flatMap(({ ID, TaskGroup, DesiredStatus }) => (TaskGroup === 'page' && DesiredStatus === 'run' ? ID : []));
+  const before = pages();
+
+  assert.match(await project.ends(cluster.call(Project_Rollback, { JobID, Release: 0 })), /back to release 1/);
+  assert.deepEqual([pages(), before.length], [before, 1]);
+  assert.equal(findProject(cluster.state, 'default', JobID)?.Releases.at(-1)?.Kind, 'rollback');
+  assert.match(await project.ends(cluster.call(Project_Rollback, { JobID, Release: 0 })), /back to release 3/);
+  assert.deepEqual(pages(), before);
 });

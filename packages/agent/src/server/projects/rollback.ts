@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
 // A rollback: runs an earlier successful release again, with the current counts.
 
-import { isOperationOpen, type Job, Project_Rollback } from '@serai/api';
+import { isOperationOpen, type Job, Project_Rollback, type TaskGroup } from '@serai/api';
 import { type Action, describeAction } from '#acl';
 import { AppError, must } from '#base';
 import {
   composeCommand,
   findTaskGroup,
+  groupRelease,
   hasSharedGroups,
   isSameRelease,
   isScheduledGroup,
@@ -15,6 +16,7 @@ import {
   runsOnce,
   tasksOf,
   withCounts,
+  withoutGroups,
   withoutStops,
   withRevertedRelease,
   withStops,
@@ -81,14 +83,38 @@ interface KeptRelease {
 
 /** Returns the successful releases whose job version and values are still stored, with the cluster's edits applied. */
 function restorableReleases(state: StateReader, current: Job, values: ProjectValues): KeptRelease[] {
-  const successful =
-    findProject(state, current.Namespace, current.ID)?.Releases.filter(isSuccessfulRelease) ?? [];
+  const project = findProject(state, current.Namespace, current.ID);
+  const successful = project?.Releases.filter(isSuccessfulRelease) ?? [];
   const live = withClusterValues(state, current, values);
-  return successful.flatMap((release) => {
+  const restorable = successful.flatMap((release) => {
     const stored = state.jobVersion(current.Namespace, current.ID, release.JobVersion);
     const job = stored && withClusterValues(state, stored, values);
-    return job && values.hasAllOf(job) ? { release, job, isCurrent: isSameRelease(live, job) } : [];
+    return job && values.hasAllOf(job) ? { release, job } : [];
   });
+
+  // Starting a service of a profile, such as a maintenance page, is no release to undo, and it stays.
+  const optional = currentRelease(project)?.Inputs.Optional ?? [];
+  const started = restorable.flatMap(({ job }) => {
+    const lacking = optional.filter((name) => !findTaskGroup(job, name));
+    return lacking.length > 0 && isSameRelease(withoutGroups(live, lacking), job) ? lacking : [];
+  });
+  return restorable.map(({ release, job: own }) => {
+    const job = withGroupsOf(own, live, started);
+    return { release, job, isCurrent: isSameRelease(live, job) };
+  });
+}
+
+/** Adds the named groups of another version that a job lacks, in that version's order, with their pins. */
+function withGroupsOf(job: Job, other: Job, names: readonly string[]): Job {
+  const added = (other.TaskGroups ?? []).filter(({ Name }) => names.includes(Name) && !findTaskGroup(job, Name));
+  if (added.length === 0 || !job.Release) return job;
+  const position = ({ Name }: TaskGroup): number => other.TaskGroups?.findIndex((each) => each.Name === Name) ?? 0;
+  const records = added.map(({ Name }) => [Name, groupRelease(other, Name) ?? {}] as const);
+  return {
+    ...job,
+    TaskGroups: [...(job.TaskGroups ?? []), ...added].sort((a, b) => position(a) - position(b)),
+    Release: { ...job.Release, Groups: { ...job.Release.Groups, ...Object.fromEntries(records) } },
+  };
 }
 
 /** Returns the releases that a project can roll back to, the oldest first. */

@@ -150,6 +150,7 @@ for (const what of ['purge', 'release', 'drain'] as const)
 test('a move that waits for a purge does not fail it', async (t) => {
   const { ends, down, move, contents } = await shop(t);
   const purge = down(true);
+  await purge;
   const moving = move();
   await ends(purge);
   await ends(moving, 'failed');

@@ -28,6 +28,12 @@ export async function gitCommitOf(checkout: Checkout): Promise<string> {
   return commit === undefined ? '' : commit + (changes === '' ? '' : dirtySuffix);
 }
 
+/** Returns the path of a directory in its repository, `.` for the root, or undefined outside of one. */
+export async function gitDirectoryOf(checkout: Checkout): Promise<string | undefined> {
+  const prefix = await git(checkout, 'rev-parse', '--show-prefix');
+  return prefix === '' ? '.' : prefix;
+}
+
 /** Returns a warning if a release's commit does not contain the one that runs, so that it undoes changes. */
 export async function olderCommitWarnings(
   checkout: Checkout,

@@ -7,6 +7,7 @@ import {
   type ComposeProject,
   findComposeJob,
   groupOfService,
+  otherFiles,
   prepareRelease,
   requireComposeJob,
   runDependencies,
@@ -22,7 +23,7 @@ import type { Flags } from '../../flags.ts';
 import { controlServices } from './control.ts';
 import { wantedAllocs } from './instances.ts';
 import { hasComposeFile, readComposeProject } from './project.ts';
-import { release, upRequest, upSession } from './up.ts';
+import { release, releaseFiles, upRequest, upSession } from './up.ts';
 
 interface RunTarget {
   readonly api: Api;
@@ -62,6 +63,13 @@ export async function prepareRun(context: CommandContext, flags: RunFlags, targe
 
   const { all, stopped, missing } = runDependencies(basis, why !== undefined);
   if (!flags.bool('no-deps') && all.length > 0) {
+    const [loss] =
+      missing.length > 0 && source ? otherFiles(record?.Files ?? undefined, await releaseFiles(context, source)) : [];
+    if (loss)
+      throw new AppError(
+        'conflict',
+        `the command was not run, because it would release ${missing.join(', ')}. ${loss.text}. Or pass -no-deps`,
+      );
     if (job && !job.Stable) await awaitDependencies(context, target, all);
     if (stopped.length > 0)
       requireDependenciesStarted(

@@ -26,7 +26,7 @@ import { confirmUnnamedLoss } from '../../guard.ts';
 import { withHangupAsInterrupt } from '../../hangup.ts';
 import { monitorExit } from '../../monitor/evaluation-monitor.ts';
 import { withPushProgress } from '../../output/push-progress.ts';
-import { gitCommitOf, olderCommitWarnings } from './commit.ts';
+import { gitCommitOf, gitDirectoryOf, olderCommitWarnings } from './commit.ts';
 import { awaitProject, detachFromProject, followProject } from './follow.ts';
 import {
   checkStopTimeout,
@@ -174,7 +174,7 @@ async function releaseOrPreview(
     ...(await upRequest(context, flags, source)),
     selection: services ? { services, keeps: flags.bool('remove-orphans') ? 'declared' : 'all' } : undefined,
     recreated: flags.bool('force-recreate') ? named : undefined,
-    files: source.paths,
+    files: await releaseFiles(context, source),
   };
   if (!flags.bool('dry-run'))
     return await release(context, api, {
@@ -208,6 +208,20 @@ async function confirmLosses(
   await confirmUnnamedLoss(context, lines, isAccepted || flags.bool('dry-run'), flag);
 }
 
+const checkoutOf = ({ cwd, env }: CommandContext, { files }: ComposeProject) => ({
+  cwd: files?.absolute('.') ?? cwd,
+  env,
+});
+
+/** Returns the files that a release of a project comes from. */
+export async function releaseFiles(
+  context: CommandContext,
+  source: ComposeProject,
+): Promise<UpRequest['files']> {
+  const Directory = await gitDirectoryOf(checkoutOf(context, source));
+  return source.paths && { ...source.paths, ...(Directory !== undefined && { Directory }) };
+}
+
 /** Returns what the flags of `compose up` ask for. Those that another command lacks have their defaults. */
 export async function upRequest(
   context: CommandContext,
@@ -217,7 +231,7 @@ export async function upRequest(
   const flags = given.withDefaults(command.flags);
   const chosen = (name: 'ingress' | 'swarm' | 'build'): boolean | undefined =>
     flags.has(name) ? flags.bool(name) : undefined;
-  const checkout = { cwd: source.files?.absolute('.') ?? context.cwd, env: context.env };
+  const checkout = checkoutOf(context, source);
   const commit = await gitCommitOf(checkout);
   return {
     profiles: flags.list('profile'),

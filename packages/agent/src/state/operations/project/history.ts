@@ -6,11 +6,13 @@ import type { Deployment, Job } from '@serai/api';
 import {
   bindingsOf,
   failureOf,
+  findTaskGroup,
   isProjectJob,
   isSameRelease,
   maySkipFailedGroup,
   releaseChanges,
   withKeys,
+  withoutGroups,
 } from '#model';
 import type { StateReader } from '../../reader.ts';
 import { jobKey } from '../../tables/keys.ts';
@@ -124,7 +126,9 @@ function withVersion(state: StateReader, project: ProjectRow, job: Job): Project
 
   const restores = (release: ReleaseRow): boolean => {
     const other = jobOfRelease(state, project, release);
-    return other !== undefined && isSameRelease(withKeys(other, clusterKeys(project)), job);
+    // A rollback keeps the services of profiles that were started since.
+    const started = (current?.Inputs.Optional ?? []).filter((name) => !findTaskGroup(other, name));
+    return other !== undefined && isSameRelease(withKeys(other, clusterKeys(project)), withoutGroups(job, started));
   };
   const restored = job.Release?.IsRollback ? successful.findLast(restores) : undefined;
   const release: ReleaseRow = {

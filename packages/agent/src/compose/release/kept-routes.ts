@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: MPL-2.0
+// Refuses a release of some services whose routes would not work together with those of the services that it keeps. Pure.
+
+import type { Job } from '@serai/api';
+import { AppError } from '#base';
+import { routedGroups, undefinedMiddlewares } from '#ingress';
+import { findTaskGroup, isStoppedGroup } from '#model';
+
+/** The jobs of a release that keeps some groups. */
+interface NarrowedJobs {
+  readonly previous: Job;
+  /** The job of all services that the files and profiles select. */
+  readonly whole: Job;
+  /** The job with the released and the kept groups. */
+  readonly next: Job;
+  readonly kept: readonly string[];
+}
+
+/** Throws if a route would lose its middleware, or be outranked only because a kept group lacks its priority. */
+export function checkKeptRoutes(jobs: NarrowedJobs): void {
+  const known = [jobs.previous, jobs.whole].map(undefinedMiddlewares);
+  for (const [name, group] of undefinedMiddlewares(jobs.next))
+    if (!known.some((each) => each.has(name)))
+      throw new AppError(
+        'conflict',
+        `${group}: its route would be closed, because no released service would define its middleware ${name}. Release ${group} together with the service that defines it, or run a plain "compose up"`,
+      );
+
+  const unranked = unrankedKeptGroups(jobs).join(', ');
+  if (unranked !== '')
+    throw new AppError(
+      'conflict',
+      `${unranked}: was released without its routes' priorities, so other services would get its requests. Select it too`,
+    );
+}
+
+function unrankedKeptGroups({ previous, whole, next, kept }: NarrowedJobs): string[] {
+  const before = routedGroups(previous);
+  const inFiles = routedGroups(whole);
+  const after = routedGroups(next);
+  if (![...after].some(([name, { isRanked }]) => isRanked && !kept.includes(name))) return [];
+  // The group of a profile that isn't selected is not converted. It may lack its priority if all groups do.
+  const lacksAll = !before.values().some(({ isRanked }) => isRanked);
+  return kept.filter(
+    (name) =>
+      after.get(name)?.isRanked === false &&
+      !isStoppedGroup(findTaskGroup(next, name)) &&
+      (inFiles.get(name)?.isRanked ?? lacksAll),
+  );
+}

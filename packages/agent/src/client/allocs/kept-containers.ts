@@ -64,6 +64,7 @@ async function collectOnce(
     Region: node.region,
     AuthToken: node.secretId,
     FirstAllocations: idle,
+    MinQueryIndex: 1,
     MaxQueryTime: queryWaitSeconds * second,
   });
   const reply = await rpc.call(Node_GetOutdatedContainers, request, {

@@ -9,10 +9,10 @@ import type { CoreContext } from '../core/context.ts';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
 import { query } from '../core/query.ts';
 
-/** Returns the endpoint of `Node.GetOutdatedContainers`. */
+/** Returns the endpoint of `Node.GetOutdatedContainers`. With a `MinQueryIndex` of 1, it waits until there is one. */
 export function outdatedContainersEndpoint(context: CoreContext): Endpoint {
   return endpoint(Node_GetOutdatedContainers, (args, rpc) =>
-    query(context, { args: { ...args, MinQueryIndex: 1 }, rpc }, (state, watch) => {
+    query(context, { args, rpc }, (state, watch) => {
       // A node that the servers have forgotten must register before it removes anything.
       if (!state.node(args.NodeID)) throw new AppError('not-found', 'node not found');
       watch.row('nodes', args.NodeID);

@@ -208,7 +208,7 @@ test('sites get trusted certificates through a DNS provider, a wildcard and port
     await renewUntilChallenged({
       renew: async () => {
         [before, first] = [orders(), await serial()];
-        await server.ok(['ingress', 'certificate', 'renew', 'photos.example.com']);
+        await server.ok(['ingress', 'certificate', 'renew', '-detach', 'photos.example.com']);
       },
       issued,
       isChallenged: () => records('photos.example.com') !== '',

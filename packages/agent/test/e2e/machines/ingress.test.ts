@@ -197,10 +197,10 @@ test('published services on two machines get certificates and lose no request', 
   await t.test('a failed order is explained, and the valid certificate is still served', async () => {
     const record = JSON.stringify({ host: `${shop}.`, addresses: [visitor.address] });
     await curlOn(server, ['-d', record, 'http://127.0.0.1:8055/add-a']);
-    let printed = '';
+    let renewal: { code: number | null; stderr: string } = { code: 0, stderr: '' };
     await renewUntilChallenged({
       renew: async () => {
-        printed = await server.ok(['ingress', 'certificate', 'renew', shop]);
+        renewal = await server.serai(['ingress', 'certificate', 'renew', shop]);
       },
       issued: serialNow,
       isChallenged: async () =>
@@ -209,8 +209,8 @@ test('published services on two machines get certificates and lose no request', 
           /Certificate for shop.example.com: http-01: the CA reports: .*\(connection\)/,
         ),
     });
-    // The suggested command must find a host outside the operator's current namespace.
-    assert.match(printed, /"serai ingress status -namespace='\*' shop.example.com" shows the result/);
+    assert.equal(renewal.code, 2);
+    assert.match(renewal.stderr, /No new certificate is confirmed: http-01: the CA reports/);
     assert.match(
       (await red.serai('attention')).stdout,
       /The certificate of shop.example.com was not renewed/,

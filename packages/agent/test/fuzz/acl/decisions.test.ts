@@ -44,6 +44,17 @@ function nearest(rules: readonly PolicyRule[], name: string, path: string): read
   return groups.find((group) => group.some((rule) => rule.grants.has('deny'))) ?? groups[0] ?? [];
 }
 
+/** Returns the closest rules for a variable, unless those of the longest path pattern deny it. */
+function variableRules(rules: readonly PolicyRule[], name: string, path: string): readonly PolicyRule[] {
+  const literals = (rule: PolicyRule): number => rule.path.length - stars(rule.path);
+  const closest = nearest(rules, name, path);
+  const fitting = rules.filter((rule) => matches(rule.name, name) && matches(rule.path, path));
+  const longest = Math.max(...fitting.map(literals));
+  if (closest.some((rule) => literals(rule) === longest)) return closest;
+  const narrowest = nearest(fitting.filter((rule) => literals(rule) === longest), name, path);
+  return narrowest.some((rule) => rule.grants.has('deny')) ? narrowest : closest;
+}
+
 function granted(rules: readonly PolicyRule[], word: string): boolean {
   return !rules.some((rule) => rule.grants.has('deny')) && rules.some((rule) => rule.grants.has(word));
 }
@@ -67,7 +78,7 @@ function expected(policies: readonly ParsedPolicy[], action: Action): boolean | 
       if (action.namespace === '*' || action.path === '*') return undefined;
       const namespace = nearest(of('namespace'), action.namespace, '');
       if (namespace.some((rule) => rule.grants.has('deny'))) return false;
-      return granted(nearest(of('variable'), action.namespace, action.path), action.capability);
+      return granted(variableRules(of('variable'), action.namespace, action.path), action.capability);
     }
     case 'node-pool':
     case 'host-volume':

@@ -38,7 +38,12 @@ export { fillHostTemplate, isHostTemplate } from './routes/node-hosts.ts';
 export { openIngressPaths } from './routes/open-paths.ts';
 export { ingressPathIncludes, ingressPathRank } from './routes/paths.ts';
 export * from './routes/project-priorities.ts';
-export { priorityTags, routedGroups, sharedMiddlewareTags, undefinedMiddlewares } from './routes/project-tags.ts';
+export {
+  priorityTags,
+  routedGroups,
+  sharedMiddlewareTags,
+  undefinedMiddlewares,
+} from './routes/project-tags.ts';
 export { instancePublications, publishedServices, restartsPublishedGroup } from './routes/publications.ts';
 export * from './routes/resolve.ts';
 export * from './routes/review.ts';

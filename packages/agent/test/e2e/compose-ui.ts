@@ -247,9 +247,10 @@ test("a deployer's app in the web UI", { skip: !hasBrowser && 'Chromium is missi
       assert.match(await machine.ok('top -by=alloc', tenant), /shop\.web\[0\] .* 128 MiB .* 200 MiB$/m);
       await press('Shell in web');
       await page.locator('.xterm-rows').getByText(/[#$]/).first().waitFor();
-      const script = '#!/bin/sh\\necho Status: 500 No; echo\\n';
+      // A restart keeps the script, and empties /dev/shm.
+      const script = '#!/bin/sh\\n[ -e /dev/shm/a ] && echo Status: 500 No || echo Status: 202 Yes; echo\\n';
       await page.keyboard.type(
-        `cd /tmp; busybox mkdir cgi-bin; printf '${script}' >cgi-bin/a; busybox chmod +x cgi-bin/a; exit\n`,
+        `cd /tmp; echo >/dev/shm/a; busybox mkdir cgi-bin; printf '${script}' >cgi-bin/a; busybox chmod +x cgi-bin/a; exit\n`,
       );
       await main.getByRole('button', { name: 'Open a new terminal' }).waitFor();
       // Only one of the two instances fails, so the route keeps serving.
@@ -270,7 +271,7 @@ test("a deployer's app in the web UI", { skip: !hasBrowser && 'Chromium is missi
       await eventually(
         'the restart',
         waitTimeoutMs,
-        async () => (await statuses()) === '404,404' || undefined,
+        async () => (await statuses()) === '202,404' || undefined,
       );
     },
   );

@@ -50,8 +50,8 @@ test('a client finds its server through server_join, and an agent exits after re
   const stage = new Stage(t);
   const server = await stage.agent({
     name: 'server',
-    flags: ['-dev'],
-    hcl: 'client {\n  enabled = false\n}',
+    flags: [],
+    hcl: `server {\n  enabled = true\n  bootstrap_expect = 1\n  encrypt = "${gossipKey}"\n}`,
   });
   const join = `server_join {\n    retry_join = ["${server.address}"]\n  }`;
   await stage.agent({ name: 'c1', flags: [], hcl: `client {\n  enabled = true\n  ${join}\n}` });

@@ -26,7 +26,9 @@ function converted(web: Labels, admin: Labels): Job {
 
 /** Checks a release of one service. */
 function release(service: 'web' | 'admin', previous: Job, whole: Job): void {
-  const next = mapGroups(whole, (group) => (group.Name === service ? group : (findTaskGroup(previous, group.Name) ?? group)));
+  const next = mapGroups(whole, (group) =>
+    group.Name === service ? group : (findTaskGroup(previous, group.Name) ?? group),
+  );
   checkKeptRoutes({ previous, whole, next, kept: [service === 'web' ? 'admin' : 'web'] });
 }
 
@@ -43,7 +45,10 @@ test('a release of one service is refused if a route would lack its middleware',
 test('a release of one service is refused if a kept one lacks the priority that keeps its path', () => {
   const web = { 'traefik.http.routers.web.priority': '100' };
   const ranked = converted(web, { 'traefik.http.routers.admin.priority': '200' });
-  assert.throws(() => release('web', converted({}, {}), ranked), /admin: was released without its routes' priorities/);
+  assert.throws(
+    () => release('web', converted({}, {}), ranked),
+    /admin: was released without its routes' priorities/,
+  );
   release('web', ranked, ranked);
   release('web', converted({}, {}), converted(web, {}));
 });

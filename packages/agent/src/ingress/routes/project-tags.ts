@@ -96,7 +96,9 @@ export function undefinedMiddlewares(job: Job): ReadonlyMap<string, string> {
     jobServices(job).flatMap(({ group, service: { Tags } }) => {
       const { publication } = parseIngressTags(Tags);
       const chain = publication && projectPublication(publication, Tags, [job]).policy.Middlewares;
-      return (chain ?? []).flatMap(({ Kind, Name }) => (Kind === 'reference' ? [[Name, group.Name] as const] : []));
+      return (chain ?? []).flatMap(({ Kind, Name }) =>
+        Kind === 'reference' ? [[Name, group.Name] as const] : [],
+      );
     }),
   );
 }

@@ -38,6 +38,7 @@ async function start(t: TestContext, web: object = {}) {
       NodeID,
       AuthToken,
       FirstAllocations,
+      MinQueryIndex: 1,
       MaxQueryTime: 1e9,
     });
     await cluster.advance(3_000, 500);

@@ -87,19 +87,31 @@ test('a rollback undoes the last release of the code, and keeps a service of a p
   const release = (job: Job) => project.ends(project.submit(job, 'a', { OptionalGroups: ['page'] }));
   const two = mockProjectJob('two');
   const web = must(two.TaskGroups?.[0], 'group');
-  const page = { ...web, Name: 'page', Tasks: (web.Tasks ?? []).map((task) => ({ ...task, Name: `page-${task.Name}` })) };
+  const page = {
+    ...web,
+    Name: 'page',
+    Tasks: (web.Tasks ?? []).map((task) => ({ ...task, Name: `page-${task.Name}` })),
+  };
   await release(mockProjectJob('one'));
   await release(two);
   await release({ ...two, TaskGroups: [...(two.TaskGroups ?? []), page] });
   const pages = () =>
     cluster.state
       .allocsByJob('default', JobID)
-      .flatMap(({ ID, TaskGroup, DesiredStatus }) => (TaskGroup === 'page' && DesiredStatus === 'run' ? ID : []));
+      .flatMap(({ ID, TaskGroup, DesiredStatus }) =>
+        TaskGroup === 'page' && DesiredStatus === 'run' ? ID : [],
+      );
   const before = pages();
 
-  assert.match(await project.ends(cluster.call(Project_Rollback, { JobID, Release: 0 })), /back to release 1/);
+  assert.match(
+    await project.ends(cluster.call(Project_Rollback, { JobID, Release: 0 })),
+    /back to release 1/,
+  );
   assert.deepEqual([pages(), before.length], [before, 1]);
   assert.equal(findProject(cluster.state, 'default', JobID)?.Releases.at(-1)?.Kind, 'rollback');
-  assert.match(await project.ends(cluster.call(Project_Rollback, { JobID, Release: 0 })), /back to release 3/);
+  assert.match(
+    await project.ends(cluster.call(Project_Rollback, { JobID, Release: 0 })),
+    /back to release 3/,
+  );
   assert.deepEqual(pages(), before);
 });

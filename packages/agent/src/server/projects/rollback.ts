@@ -106,9 +106,12 @@ function restorableReleases(state: StateReader, current: Job, values: ProjectVal
 
 /** Adds the named groups of another version that a job lacks, in that version's order, with their pins. */
 function withGroupsOf(job: Job, other: Job, names: readonly string[]): Job {
-  const added = (other.TaskGroups ?? []).filter(({ Name }) => names.includes(Name) && !findTaskGroup(job, Name));
+  const added = (other.TaskGroups ?? []).filter(
+    ({ Name }) => names.includes(Name) && !findTaskGroup(job, Name),
+  );
   if (added.length === 0 || !job.Release) return job;
-  const position = ({ Name }: TaskGroup): number => other.TaskGroups?.findIndex((each) => each.Name === Name) ?? 0;
+  const position = ({ Name }: TaskGroup): number =>
+    other.TaskGroups?.findIndex((each) => each.Name === Name) ?? 0;
   const records = added.map(({ Name }) => [Name, groupRelease(other, Name) ?? {}] as const);
   return {
     ...job,

@@ -51,7 +51,11 @@ function variableRules(rules: readonly PolicyRule[], name: string, path: string)
   const fitting = rules.filter((rule) => matches(rule.name, name) && matches(rule.path, path));
   const longest = Math.max(...fitting.map(literals));
   if (closest.some((rule) => literals(rule) === longest)) return closest;
-  const narrowest = nearest(fitting.filter((rule) => literals(rule) === longest), name, path);
+  const narrowest = nearest(
+    fitting.filter((rule) => literals(rule) === longest),
+    name,
+    path,
+  );
   return narrowest.some((rule) => rule.grants.has('deny')) ? narrowest : closest;
 }
 

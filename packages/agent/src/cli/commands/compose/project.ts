@@ -157,7 +157,9 @@ const projectDirectory = (cwd: string, flags: Flags<never>): string | undefined 
 /** Returns a path as every checkout has it. Of one outside the project's directory, that is `../` and its name. */
 function pathInProject(directory: string, path: string): string {
   const inside = relative(directory, path);
-  return inside.split(sep)[0] === '..' || isAbsolute(inside) ? `../${basename(path)}` : inside.replaceAll(sep, '/');
+  return inside.split(sep)[0] === '..' || isAbsolute(inside)
+    ? `../${basename(path)}`
+    : inside.replaceAll(sep, '/');
 }
 
 /** Reads the Compose project in the `given` files, or without any the one in the working directory. */

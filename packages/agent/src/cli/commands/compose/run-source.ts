@@ -64,7 +64,9 @@ export async function prepareRun(context: CommandContext, flags: RunFlags, targe
   const { all, stopped, missing } = runDependencies(basis, why !== undefined);
   if (!flags.bool('no-deps') && all.length > 0) {
     const [loss] =
-      missing.length > 0 && source ? otherFiles(record?.Files ?? undefined, await releaseFiles(context, source)) : [];
+      missing.length > 0 && source
+        ? otherFiles(record?.Files ?? undefined, await releaseFiles(context, source))
+        : [];
     if (loss)
       throw new AppError(
         'conflict',

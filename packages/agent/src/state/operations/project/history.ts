@@ -128,7 +128,9 @@ function withVersion(state: StateReader, project: ProjectRow, job: Job): Project
     const other = jobOfRelease(state, project, release);
     // A rollback keeps the services of profiles that were started since.
     const started = (current?.Inputs.Optional ?? []).filter((name) => !findTaskGroup(other, name));
-    return other !== undefined && isSameRelease(withKeys(other, clusterKeys(project)), withoutGroups(job, started));
+    return (
+      other !== undefined && isSameRelease(withKeys(other, clusterKeys(project)), withoutGroups(job, started))
+    );
   };
   const restored = job.Release?.IsRollback ? successful.findLast(restores) : undefined;
   const release: ReleaseRow = {

@@ -103,6 +103,8 @@ export interface Mount {
   readonly isGenerated?: true;
   /** Whether it is an empty volume that starts with the image's files and owner at `target`, as a Docker volume does. */
   readonly isNew?: true;
+  /** Whether it gets only that owner, since it stands for a bind mount, which hides the image's files. */
+  readonly hidesImage?: true;
   /** Identifies the task's job and its version, for a writable volume that the job creates. */
   readonly jobVersion?: string;
 }

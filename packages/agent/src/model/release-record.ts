@@ -26,9 +26,20 @@ export function withRelease(submitted: Job, current: Job | undefined, pulled: re
   const { Release: _, ...job } = submitted;
   if (!job.TaskGroups?.some(hasReleaseStep)) return job;
   const pinned = withImageVolumes(
-    withGroupReleases(job, current, (group) => keptPins(group, current, pulled.includes(group.Name))),
+    withGroupReleases(job, current, (group) => ({
+      ...keptPins(group, current, pulled.includes(group.Name)),
+      ...(isComposeJob(job) && hasNewSeeds(group, current) && { HasNewSeeds: true }),
+    })),
   );
   return withRuns(pinned, current);
+}
+
+/** Whether a group has other seeds than in `current`, or those of a release that has not succeeded. */
+function hasNewSeeds(group: TaskGroup, current: Job | undefined): boolean {
+  const seeds = seedSourcesOf(group);
+  const { HasNewSeeds, IsUnfinished } = groupRelease(current, group.Name) ?? {};
+  const isPending = HasNewSeeds === true && (IsUnfinished === true || !current?.Stable);
+  return seeds !== '' && (isPending || seeds !== seedSourcesOf(findTaskGroup(current, group.Name)));
 }
 
 /** Gives each group with `run = "once"` the run that it has in `current`, or a new one if the job's changes need that. */

@@ -778,6 +778,8 @@ export const GroupRelease = struct('GroupRelease', {
   RecreateVersion: opt(uint),
   /** Whether their replacements start the same containers again. */
   IsRestart: opt(bool),
+  /** Whether a Compose service has files for its volumes that no release has delivered yet. */
+  HasNewSeeds: opt(bool),
   /** The job version that only changes other Compose services, and leaves this one out of its deployment. */
   HeldVersion: opt(uint),
   /** Set if it is held although its last release has not succeeded, so that its instances may differ from this version. */

@@ -169,8 +169,7 @@ export const taskEvents = {
       FailsTask: true,
       Details: { kill_reason: reason, fails_task: 'true' },
     }),
-  unseeded: (message: string, Details: Readonly<Record<string, string>> = {}) =>
-    draft(unseededEventType, message, { Message: message, Details }),
+  unseeded: (message: string) => draft(unseededEventType, message, { Message: message }),
   hookMessage: (message: string) =>
     draft('Task hook message', message, { Message: message, Details: { message } }),
   runningPreStop: (command: string, once: boolean) => {

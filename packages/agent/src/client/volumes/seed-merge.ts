@@ -12,6 +12,8 @@ export type Contents = ReadonlyMap<string, string>;
 interface Versions {
   /** What seeding has written. */
   readonly own: Contents;
+  /** What a seed had when tasks had written the same. */
+  readonly agreed: Contents;
   readonly seed: Contents;
   readonly volume: Contents;
   readonly wasWritten: boolean;
@@ -21,13 +23,19 @@ interface Versions {
   readonly isFiles: boolean;
   /** Whether it was also declared so when `own` was written. */
   readonly wasFiles: boolean;
+  /** Whether a release brings the seed, unlike a rollback or a restart. */
+  readonly isRelease: boolean;
 }
 
-interface SeedChanges {
+export interface SeedChanges {
   /** The paths that become as in the seed, parents first. */
   readonly applied: readonly string[];
-  /** The paths whose change is not applied. */
+  /** The paths whose change is not applied, including deletions. */
   readonly skipped: readonly string[];
+  /** Those that the seed has, and that keep it from being applied. */
+  readonly conflicts: readonly string[];
+  /** Why, if tasks have not written these paths: they may be parts of a `database`, or be `open` in a running task. */
+  readonly doubt?: 'database' | 'open';
   /** Whether a task has ever written to the volume. */
   readonly isWritten: boolean;
 }
@@ -36,35 +44,44 @@ const isBinary = (content: string | undefined): boolean => content?.startsWith('
 
 /** SQLite would replay these over another version of its file. */
 const journalFile = /-(wal|shm|journal)$/;
+/** Python replaces these when their sources change. */
+const cacheFile = /(^|\/)__pycache__(\/|$)/;
+/** Matches the names of binary files that are no part of a database. */
+const assetFile = /\.(png|jpe?g|gif|webp|avif|ico|woff2?|[ot]tf|eot|pdf|mp[34]|webm|wasm|jar|mo|pyc|DS_Store)$/i;
+const logFile = /\.(log|pid)$/;
 
-const stemOf = (path: string): string => path.replace(/\.[^/]*$/, '');
+/** Returns the `incoming` paths that would mix two databases: binary files beside one that tasks have written. */
+function databaseParts(versions: Versions, incoming: readonly string[], taskChanges: readonly string[]): string[] {
+  const isUnknown = (path: string): boolean =>
+    versions.volume.get(path) === 'other' && ![assetFile, logFile, cacheFile].some((each) => each.test(path));
+  const written = taskChanges.filter((path) => isUnknown(path) || mayBeData(path, versions));
+  const directories = new Set(written.map(posix.dirname));
+  return incoming.filter((path) => mayBeData(path, versions) && directories.has(posix.dirname(path)));
+}
+
+const mayBeData = (path: string, { own, seed, volume }: Versions): boolean =>
+  journalFile.test(path) || (!assetFile.test(path) && [own, seed, volume].some((each) => isBinary(each.get(path))));
 
 /**
  * Three-way merge of a volume with its new seed, the files that a job supplies for it. It skips the paths that tasks
  * have changed, and everything if the update could corrupt a database.
  */
 export function mergeSeed(versions: Versions): SeedChanges {
-  const { own, seed, volume, wasWritten, isInUse, isFiles, wasFiles } = versions;
+  const { own, agreed, seed, volume, wasWritten, isInUse, isFiles, wasFiles, isRelease } = versions;
+  // Once a conflict is resolved, the next edit of that text file needs no new resolution.
+  const isResolved = (path: string): boolean =>
+    isRelease && seed.has(path) && agreed.has(path) && agreed.get(path) === volume.get(path) && !mayBeData(path, versions);
   const isChangedByTask = (path: string): boolean =>
     volume.get(path) !== own.get(path) &&
-    !(volume.get(path) === 'directory' && seed.get(path) === 'directory');
+    !(volume.get(path) === 'directory' && seed.get(path) === 'directory') &&
+    !isResolved(path);
   const taskChanges = [...own.keys(), ...volume.keys()].filter(isChangedByTask);
   const isWritten = wasWritten || taskChanges.some((path) => volume.get(path) !== 'empty');
   const changed = [...new Set([...own.keys(), ...seed.keys()])]
     .filter((path) => seed.get(path) !== own.get(path) && seed.get(path) !== volume.get(path))
+    .filter((path) => !(agreed.has(path) && agreed.get(path) === seed.get(path) && isChangedByTask(path)))
     .sort();
-
-  const incoming = changed.filter((path) => seed.has(path));
-  const replacesBinary = incoming.some((path) => isBinary(volume.get(path)));
-  const bringsBinary = replacesBinary || incoming.some((path) => isBinary(seed.get(path)));
-  // Logs, caches and uploads beside the seeded files are no sign of a database.
-  const stems = new Set(incoming.filter((path) => isBinary(volume.get(path))).map(stemOf));
-  const mayBeDatabase = taskChanges
-    .filter((path) => !path.includes('__pycache__'))
-    .some((path) => own.has(path) || seed.has(path) || journalFile.test(path) || stems.has(stemOf(path)));
-  // A database is corrupted by any file of another, even by its text files.
-  const isRisky = isWritten ? isInUse || (bringsBinary && mayBeDatabase) : isInUse && replacesBinary;
-  if (isRisky && !isFiles) return { applied: [], skipped: changed, isWritten };
+  const incoming = changed.filter((path) => seed.has(path) && !cacheFile.test(path));
 
   // Another checkout lacks the data that Git ignores.
   const kept = (isFiles && wasFiles ? [] : changed).filter(
@@ -74,11 +91,19 @@ export function mergeSeed(versions: Versions): SeedChanges {
   const occupied = new Set([...fixed].flatMap(parentsOf));
   const isSkipped = (path: string): boolean =>
     occupied.has(path) || [path, ...parentsOf(path)].some((each) => fixed.has(each));
-  return {
-    applied: changed.filter((path) => !isSkipped(path)),
-    skipped: changed.filter(isSkipped),
-    isWritten,
-  };
+  const conflicts = incoming.filter(isSkipped);
+
+  // A database is corrupted by any file of another, even by its text files.
+  const data = isFiles ? [] : incoming.filter((path) => mayBeData(path, versions));
+  const nothing = { applied: [], skipped: changed, isWritten };
+  if (data.length > 0 && conflicts.length > 0) return { ...nothing, conflicts };
+  const parts = databaseParts(versions, data, taskChanges);
+  if (parts.length > 0) return { ...nothing, conflicts: parts, doubt: 'database' };
+  const open = data.filter((path) => isInUse && (volume.has(path) || journalFile.test(path)));
+  if (open.length > 0) return { ...nothing, conflicts: open, doubt: 'open' };
+
+  const skipped = changed.filter((path) => isSkipped(path) && !cacheFile.test(path));
+  return { applied: changed.filter((path) => !isSkipped(path)), skipped, conflicts, isWritten };
 }
 
 function parentsOf(path: string): string[] {

@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import {
+  chmodSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -37,6 +38,8 @@ function scene(t: TestContext) {
     job: { ...names, CreateIndex: 1, Version: 1 },
     mode: '',
     isRestart: false,
+    isRelease: false,
+    keepsOwner: false,
     isInUse: false,
     signal: t.signal,
   };
@@ -143,15 +146,15 @@ test('an empty seed passes on its mode, and leaves the volume empty', async (t) 
   assert.deepEqual([readdirSync(volume), statSync(volume).mode & 0o777], [[], 0o700]);
 });
 
-test('changes wait for a running writer, and a restart does not bring an older seed back', async (t) => {
+test('changes arrive beside a running writer, and a restart does not bring an older seed back', async (t) => {
   const { write, start, release, content } = scene(t);
   await release({ conf: '0' });
   assert.deepEqual(await release({ conf: '1' }, { isInUse: true }), []);
   write({ rows: 'live' });
-  assert.deepEqual(await release({ conf: '2' }, { isInUse: true }), ['conf']);
-  await start({ job: { ...names, CreateIndex: 1, Version: 2 } });
+  assert.deepEqual(await release({ conf: '2' }, { isInUse: true }), []);
+  await release({ conf: '3' }, { job: { ...names, CreateIndex: 1, Version: 2 } });
   await release({ conf: '1' }, { isRestart: true });
-  assert.deepEqual(content(), { conf: '2', rows: 'live' });
+  assert.deepEqual(content(), { conf: '3', rows: 'live' });
 });
 
 test('a changed single file reaches the tasks that have mounted it', async (t) => {
@@ -182,11 +185,11 @@ test('a volume beyond maxComparedBytes starts without the changes', async (t) =>
 test('a log does not keep a new image and code out, and a run changes nothing', async (t) => {
   const { write, release, content } = scene(t);
   await release({ code: '1' });
-  write({ log: 'live' });
+  write({ 'app.log': 'live' });
   await release({ code: '2', logo: '\0' });
   const job = { ...names, CreateIndex: 2, Version: 0, OneOff: true };
   await release({ code: 'branch', logo: '\0' }, { job });
-  assert.deepEqual(content(), { code: '2', logo: '\0', log: 'live' });
+  assert.deepEqual(content(), { code: '2', logo: '\0', 'app.log': 'live' });
 });
 
 test('a volume that only runs use gets their changes, until a release has it', async (t) => {
@@ -266,4 +269,63 @@ test('a volume without a seed is unwritten only while it has no file', async (t)
   assert.equal(await isUnwritten(new SafeDir(volume), t.signal), true);
   write({ 'd/marker': '' });
   assert.equal(await isUnwritten(new SafeDir(volume), t.signal), false);
+});
+
+const isRelease = true;
+
+test('a release with a conflict writes nothing, and one after its resolution everything', async (t) => {
+  const { write, release, content } = scene(t);
+  await release({ conf: '1', rows: '1' });
+  write({ rows: 'live' });
+  assert.deepEqual(await release({ conf: '2', rows: 'mine' }, { isRelease }), ['rows']);
+  assert.deepEqual(content(), { conf: '1', rows: 'live' });
+
+  write({ rows: 'mine' });
+  assert.deepEqual(await release({ conf: '2', rows: 'mine' }, { isRelease }), []);
+  assert.deepEqual(await release({ conf: '2', rows: 'edited' }, { isRelease }), []);
+  assert.deepEqual(content(), { conf: '2', rows: 'edited' });
+});
+
+test("a copy of the service's file is no change, however the service goes on", async (t) => {
+  const { write, release, content } = scene(t);
+  await release({ conf: '1', db: '\0a' });
+  write({ db: '\0b' });
+  await release({ conf: '1', db: '\0b' }, { isRelease });
+  assert.deepEqual(await release({ conf: '1', db: '\0mine' }, { isRelease }), ['db']);
+  write({ db: '\0c' });
+  assert.deepEqual(await release({ conf: '2', db: '\0b' }, { isRelease }), []);
+  assert.deepEqual(content(), { conf: '2', db: '\0c' });
+});
+
+test('code and images arrive beside a database that is in use, and bytecode is no conflict', async (t) => {
+  const { write, release, content } = scene(t);
+  await release({ code: '1', db: '\0a', 'a.png': '\0a', '__pycache__/a.pyc': '\0a' });
+  const live = { db: '\0live', '__pycache__/a.pyc': '\0live' };
+  write(live);
+  const next = { code: '2', db: '\0a', 'a.png': '\0b', 'bin/tool': '\0', '__pycache__/a.pyc': '\0b' };
+  assert.deepEqual(await release(next, { isRelease, isInUse: true }), []);
+  assert.deepEqual(content(), { ...next, ...live });
+});
+
+test('a database that another instance may have open is not replaced', async (t) => {
+  const { release } = scene(t);
+  await release({ db: '\0a' });
+  assert.deepEqual(await release({ db: '\0b' }, { isInUse: true }), ['db']);
+});
+
+for (const isRelease of [true, false])
+  test(`a local database is not mixed into a volume that started empty (release: ${isRelease})`, async (t) => {
+    const { write, release, content } = scene(t);
+    const live = { VERSION: '1', 'wal/0007': '\0live', control: '\0live' };
+    write(live);
+    await release({ VERSION: '1', control: '\0mine', 'base/1': '\0', notes: 'a' }, { isRelease });
+    await release({ VERSION: '1', 'wal/0001': '\0', 'base/1': '\0', notes: 'a' }, { isRelease });
+    assert.deepEqual(content(), live);
+  });
+
+test('a volume that started empty keeps its mode when files arrive', async (t) => {
+  const { volume, release } = scene(t);
+  chmodSync(volume, 0o707);
+  await release({ page: '1' }, { keepsOwner: true });
+  assert.equal(statSync(volume).mode & 0o777, 0o707);
 });

@@ -8,7 +8,7 @@ import { bool, decode, type Job, map, type Static, str, struct, uint, zero } fro
 import { AppError, type SafeDir, type SafeOwner, type SafeStat } from '#base';
 import { maxPushedFiles, maxPushedFilesBytes } from '#images';
 import { isScheduledRun } from '#model';
-import { type Contents, mergeSeed } from './seed-merge.ts';
+import { type Contents, mergeSeed, type SeedChanges } from './seed-merge.ts';
 
 /** Lists what seeds have put into a volume. It is in the volume, so that backups and moves keep it. */
 const recordName = '.serai-seed';
@@ -26,7 +26,9 @@ const maxComparedBytes = 2 * maxPushedFilesBytes;
 const SeedRecord = struct('SeedRecord', {
   /** What seeding has written. */
   Files: map(str),
-  /** What it was about to write, or to delete (''), when it was interrupted. */
+  /** What a seed had when tasks had written the same. */
+  Agreed: map(str),
+  /** What seeding was about to write, or to delete (''), when it was interrupted. */
   Pending: map(str),
   /** The hash of the seed that has nothing left to write. */
   Seed: str,
@@ -162,18 +164,22 @@ interface SeedingStart {
   /** The mount's `seed_mode`. */
   readonly mode?: string | undefined;
   readonly isRestart: boolean;
+  /** Whether a release brings the seed, and fails on a conflict. Nothing is written then. */
+  readonly isRelease?: boolean;
+  /** Whether the volume's directory keeps its owner and mode. */
+  readonly keepsOwner?: boolean;
   /** Whether another task that can write to the volume is running. */
   readonly isInUse: boolean;
   readonly signal: AbortSignal;
 }
 
-interface SeedOutcome {
-  /** The changed paths that were left as they are. */
-  readonly skipped: readonly string[];
+/** What seeding has done to a volume. */
+export interface SeedOutcome extends Pick<SeedChanges, 'skipped' | 'conflicts'> {
+  readonly doubt?: SeedChanges['doubt'] | 'size';
   readonly deleted: readonly string[];
 }
 
-const unchanged: SeedOutcome = { skipped: [], deleted: [] };
+const unchanged: SeedOutcome = { skipped: [], conflicts: [], deleted: [] };
 
 const isHalfSeeded = async (volume: SafeDir): Promise<boolean> =>
   Object.keys((await readRecord(volume)).Pending ?? {}).length > 0;
@@ -233,11 +239,35 @@ async function writeRecord(volume: SafeDir, record: SeedRecord): Promise<void> {
   await volume.syncDirectory('');
 }
 
+/** Returns the files that tasks have written, each with the content that it last had in common with a seed. */
+function agreedFiles({ Agreed }: SeedRecord, own: Contents, seed: Contents, volume: Contents): Map<string, string> {
+  const earlier = Object.entries(Agreed ?? {}).filter(([path]) => seed.has(path) || volume.has(path));
+  const same = [...seed].filter(([path, content]) => content !== 'directory' && volume.get(path) === content);
+  const isOfTask = ([path]: readonly [string, string]): boolean => volume.get(path) !== own.get(path);
+  return new Map([...earlier, ...same].filter(isOfTask));
+}
+
+/** Writes and deletes the `applied` paths of a volume that was `found` as given, and returns the deleted ones. */
+async function applyPaths(
+  volume: SafeDir,
+  applied: readonly string[],
+  { entries, found, signal }: { readonly entries: ReadonlyMap<string, SeedEntry>; readonly found: Contents; readonly signal: AbortSignal },
+): Promise<string[]> {
+  const written = applied.filter((path) => entries.has(path));
+  const deleted = applied.filter((path) => !entries.has(path));
+  for (const path of [...deleted.toReversed(), ...written]) {
+    signal.throwIfAborted();
+    await applyPath(volume, path, entries.get(path), found.get(path));
+  }
+  for (const parent of new Set(written.map(posix.dirname))) await volume.syncDirectory(parent);
+  return deleted;
+}
+
 /** Merges a seed into a volume, unless it is current or this task may not. A record of pending changes comes first. */
 async function applySeed(
   volume: SafeDir,
   { top, entries }: { readonly top: SafeStat; readonly entries: ReadonlyMap<string, SeedEntry> },
-  { job, mode, isRestart, isInUse, signal }: SeedingStart,
+  { job, mode, isRestart, isRelease = false, keepsOwner, isInUse, signal }: SeedingStart,
 ): Promise<SeedOutcome> {
   const seed = new Map([...entries].map(([path, { content }]) => [path, content]));
   const stats = new Map([...entries].map(([path, { stat }]) => [path, stat]));
@@ -262,27 +292,23 @@ async function applySeed(
   const found = await readVolume(volume, known, signal).catch((error: unknown) => {
     if (AppError.from(error).code !== 'limit') throw error;
   });
-  if (!found)
-    return {
-      skipped: [...seed.keys()].filter((path) => seed.get(path) !== before.Files?.[path]),
-      deleted: [],
-    };
+  if (!found) {
+    const skipped = [...seed.keys()].filter((path) => seed.get(path) !== before.Files?.[path]);
+    return { skipped, conflicts: skipped, doubt: 'size', deleted: [] };
+  }
 
   const own = ownFiles(before, found);
-  const { applied, skipped, isWritten } = mergeSeed({
-    own,
-    seed,
-    volume: found,
-    wasWritten: before.IsWritten,
-    isInUse,
-    isFiles,
-    wasFiles: before.IsFiles,
-  });
+  const agreed = agreedFiles(before, own, seed, found);
+  const past = { own, agreed, wasWritten: before.IsWritten, wasFiles: before.IsFiles };
+  const { applied, isWritten, ...left } = mergeSeed({ ...past, seed, volume: found, isInUse, isFiles, isRelease });
+  const { skipped, conflicts } = left;
+  if (isRelease && conflicts.length > 0) return { ...left, deleted: [] };
   // What stays although the seed lacks it is the tasks' from now on.
   if (isFiles) for (const path of skipped) if (!seed.has(path)) own.delete(path);
 
   const record: SeedRecord = {
     Files: Object.fromEntries(own),
+    Agreed: Object.fromEntries(agreed),
     Pending: Object.fromEntries(applied.map((path) => [path, seed.get(path) ?? ''])),
     Seed: '',
     IsWritten: isWritten,
@@ -292,21 +318,14 @@ async function applySeed(
     JobVersion: job.Version,
   };
   if (applied.length > 0) await writeRecord(volume, record);
-
-  const written = applied.filter((path) => seed.has(path));
-  const deleted = applied.filter((path) => !seed.has(path));
-  for (const path of [...deleted.toReversed(), ...written]) {
-    signal.throwIfAborted();
-    await applyPath(volume, path, entries.get(path), found.get(path));
-  }
-  for (const parent of new Set(written.map(posix.dirname))) await volume.syncDirectory(parent);
+  const deleted = await applyPaths(volume, applied, { entries, found, signal });
 
   const isComplete = !skipped.some((path) => seed.has(path));
   for (const [path, stat] of isComplete && !isWritten ? stats : [])
-    if (stat.kind !== 'symlink') await volume.setAttributes(path, attributesOf(stat));
+    if (stat.kind !== 'symlink' && !(keepsOwner && path === '')) await volume.setAttributes(path, attributesOf(stat));
   const Files = Object.fromEntries(ownFiles(record, seed));
   await writeRecord(volume, { ...record, Files, Pending: null, Seed: isComplete ? hash : '' });
-  return { skipped, deleted };
+  return { ...left, deleted };
 }
 
 /**

@@ -142,17 +142,19 @@ function existingVolume(mount: ComposeMount, context: ServiceContext): BindSourc
   // A file that was missing at first has become a directory, as in Compose.
   if (!hasPathVolume('path', mount, context) || (found && !found.directory)) return undefined;
 
-  const isFilled = found?.directory === 'filled';
+  if (mount.holds === 'data') return { kind: 'volume' };
   const artifacts = context.earlier?.get(context.serviceName)?.task?.Artifacts;
   const hadFiles = artifacts?.some(({ RelativeDest }) => RelativeDest === filesSeedOf(mount, context));
-  if (mount.holds === 'files' && (isFilled || hadFiles)) return { kind: 'late' };
-  if (isFilled && !mount.holds)
-    remark(
-      `the files in ${source} are not uploaded, since its volume started empty. To deliver them, add "${mountModeKey}: files" to that mount, in the long syntax. For the service's own data, add "${mountModeKey}: data"`,
-      'withheld',
-    );
-  return { kind: 'volume' };
+  const hasFiles = found?.directory === 'filled' && !isLocalDatabase(mount, context);
+  return { kind: hasFiles || hadFiles ? 'late' : 'volume' };
 }
+
+/** Whether a database of this machine has appeared in a directory whose volume started empty, and so has its own. */
+export const isLocalDatabase = (mount: ComposeMount, context: ServiceContext): boolean =>
+  !mount.holds &&
+  context.localFile(mount.source)?.isDatabase === true &&
+  hasPathVolume('path', mount, context) &&
+  !hasPathVolume('files', mount, context);
 
 function pathOnThisNode({ source, readOnly }: ComposeMount, context: ServiceContext): string | undefined {
   const { absolute, hostPaths, remark } = context;

@@ -2,9 +2,9 @@
 // Converts a Compose service's bind mounts. Pure.
 
 import { AppError } from '#base';
-import { isSystemPath, isTimeZonePath, legacyFilesDirectory, mountedFileItemPrefix } from '#model';
+import { isSystemPath, isTimeZonePath, legacyFilesDirectory, mountedFileItemPrefix, mountModeKey } from '#model';
 import type { ComposeMount } from '../read/values.ts';
-import { bindSourceOf, filesDirectory, filesSeedOf, recordSource } from './bind-sources.ts';
+import { bindSourceOf, filesDirectory, filesSeedOf, isLocalDatabase, recordSource } from './bind-sources.ts';
 import { attribute, block, type HclNode } from './hcl.ts';
 import { checkMayBecomeVolume, isLegacyCopy } from './legacy.ts';
 import { checkEnvFilesStay, mountIfPrivate, withheldFrom } from './private-files.ts';
@@ -34,12 +34,22 @@ export function addCopy(mount: ComposeMount, mounts: Mounts): void {
     ...withheldFrom(mount, mounts),
   };
   mounts.uploads.set(directory, [...(mounts.uploads.get(directory) ?? []), upload]);
-  if (readOnly) remark(`${source} is copied to the cluster`, 'detail');
-  else
-    remark(
-      `what it writes to ${source} is lost with its instance, since it can't have a volume for that: if it only reads, add ":ro"`,
-      'risk',
-    );
+  remark(`${source} is copied to the cluster`, 'detail');
+}
+
+/** Refuses a copy of a path that a service writes to, unless the file declares that it holds no data. */
+function checkMayBeCopy(mount: ComposeMount, context: ServiceContext): void {
+  const { source, holds } = mount;
+  if (holds === 'files' || !context.writers.has(dataKeyOf(mount, context))) return;
+  const why = context.job.includes('--')
+    ? 'the project has "--" in its name'
+    : context.createsVolumes
+      ? 'replicas with fixed ports run on different nodes'
+      : 'the project is global, or your token may not list host volumes';
+  context.remark(
+    `${source} is writable, but can't be a volume, since ${why}. Each instance would have its own copy, and lose what it writes. If it is only read, add ":ro" to each mount of it. To accept the copies, add "${mountModeKey}: files" to the mount, in the long syntax`,
+    'error',
+  );
 }
 
 /** Uploads the files that fill a mount's volume, and returns where the task has them. */
@@ -47,7 +57,7 @@ function addSeed(mount: ComposeMount, mounts: Mounts): string {
   const { context, uploads, contents } = mounts;
   const destination = filesSeedOf(mount, context);
   const found = context.localFile(mount.source);
-  const isHere = found !== undefined && (found.directory !== 'empty' || mount.holds === 'files');
+  const isHere = found !== undefined && (found.directory !== 'empty' || mount.holds === 'files') && !isLocalDatabase(mount, context);
   if (!found && mount.holds !== 'data')
     context.remark(`${mount.source} is missing here, so its volume stays as it is`);
 
@@ -92,6 +102,9 @@ export function addBind(given: ComposeMount, mounts: Mounts): void {
 
   recordSource(mount, place, context);
   if (['volume', 'seeded', 'late'].includes(place.kind)) checkMayBecomeVolume(mount, context);
+  if (place.kind === 'copy') checkMayBeCopy(mount, context);
+  if (place.kind !== 'path' && isLocalDatabase(mount, context))
+    context.remark(`${mount.source} is a database, so it is not uploaded: its volume has its own data`);
 
   if (place.kind === 'path') addHostPath({ ...mount, source: place.path }, mounts);
   else if (place.kind === 'volume') addEmptyVolume(mount, mounts);

@@ -6,14 +6,14 @@ import { AppError } from '#base';
 /** A note about a Compose project. */
 export interface Finding {
   /**
-   * An `error` prevents the release of its service. A `risk` can cost data or open access. `withheld` files are named again
-   * when the release ends. A `difference` behaves unlike Compose. A `detail` says how something is done.
+   * An `error` prevents the release of its service. A `risk` can cost data or open access. A `difference` behaves
+   * unlike Compose. A `detail` says how something is done.
    */
-  readonly kind: 'error' | 'risk' | 'withheld' | 'difference' | 'detail';
+  readonly kind: 'error' | 'risk' | 'difference' | 'detail';
   readonly text: string;
 }
 
-const kinds: readonly Finding['kind'][] = ['error', 'risk', 'withheld', 'difference', 'detail'];
+const kinds: readonly Finding['kind'][] = ['error', 'risk', 'difference', 'detail'];
 
 /** Makes findings of one kind. */
 export const findingsOf = (kind: Finding['kind'], texts: readonly string[]): Finding[] =>

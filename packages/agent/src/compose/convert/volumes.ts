@@ -272,37 +272,32 @@ function subpathLabel(
   return labelOfPath(label, subpath);
 }
 
-/** Whether a volume's `driver_opts` make it a tmpfs, and the project does not run it as a Docker volume. */
-function isTmpfs(key: string, context: ServiceContext): boolean {
+/** Whether a volume is a tmpfs that only one container mounts, and that the project does not run as a Docker volume. */
+function isOwnTmpfs(key: string, context: ServiceContext): boolean {
   const declared = mappingOf(context.file.volumes[key]);
+  if (mappingOf(declared['driver_opts'])['type'] !== 'tmpfs') return false;
+  const counts = context.services.flatMap(({ section, count }) =>
+    declaredMounts(section, context.file.services)
+      .filter((each) => each.source === key)
+      .map(() => count),
+  );
+  const isShared = Boolean(declared['name']) || counts.length > 1 || counts.some((count) => count > 1);
   return (
     context.volumes === 'host' &&
+    !isShared &&
     !isExternal(declared) &&
     (declared['driver'] ?? 'local') === 'local' &&
-    mappingOf(declared['driver_opts'])['type'] === 'tmpfs' &&
     ![...(context.earlier?.values() ?? [])].some(
       ({ task }) => task && mountSources(task).includes(dockerNameOf(key, context)),
     )
   );
 }
 
-/** Turns the only mount of a tmpfs volume into a tmpfs of the container, which needs no permission. */
+/** Turns the only mount of a tmpfs volume into a tmpfs of the container, which needs no permission. A shared one stays in Docker. */
 export function withOwnTmpfs(mount: ComposeMount, context: ServiceContext): ComposeMount {
   const { type, source, target, readOnly } = mount;
-  if (type !== 'volume' || !isTmpfs(source, context)) return mount;
+  if (type !== 'volume' || !isOwnTmpfs(source, context)) return mount;
   const declared = mappingOf(context.file.volumes[source]);
-  const counts = context.services.flatMap(({ section, count }) =>
-    declaredMounts(section, context.file.services)
-      .filter((each) => each.source === source)
-      .map(() => count),
-  );
-  if (declared['name'] || counts.length > 1 || counts.some((count) => count > 1)) {
-    context.remark(
-      `the tmpfs volume ${source} is shared, so it is on disk and keeps its files, and its "driver_opts" are left out`,
-      'risk',
-    );
-    return mount;
-  }
   // A volume has the kernel's defaults.
   const [tmpfs] = tmpfsMounts(`/:exec,mode=1777,${stringMap(declared['driver_opts'])['o'] ?? ''}`);
   return tmpfs ? { ...tmpfs, target, readOnly: readOnly || tmpfs.readOnly } : mount;
@@ -312,8 +307,7 @@ export function withOwnTmpfs(mount: ComposeMount, context: ServiceContext): Comp
 function hostLabelOf(key: string, context: ServiceContext): string | undefined {
   if (context.volumes !== 'host' || !Object.hasOwn(context.file.volumes, key)) return undefined;
   const declared = mappingOf(context.file.volumes[key]);
-  if ((declared['driver'] ?? 'local') !== 'local' || (declared['driver_opts'] && !isTmpfs(key, context)))
-    return undefined;
+  if ((declared['driver'] ?? 'local') !== 'local' || declared['driver_opts']) return undefined;
   const name = dockerNameOf(key, context);
   if (isExternal(declared)) return externalLabelOf(name, context);
   if (!/^[\w.-]+$/.test(name))

@@ -6,6 +6,7 @@ import { existsSync, globSync, lstatSync, readdirSync, readFileSync, readlinkSyn
 import { homedir } from 'node:os';
 import { basename, delimiter, dirname, join, relative, resolve } from 'node:path';
 import { AppError, decodeTextFile } from '#base';
+import { isDatabaseDirectory } from './database-directory.ts';
 import { parseEnvFile } from './env-file.ts';
 import type { ComposeProjectFiles } from './file-access.ts';
 
@@ -139,7 +140,9 @@ export function projectFiles(directory: string, values: Variables): ComposeProje
       ];
       const isForeign = !deployers.includes(found.uid);
       const directory = found.isDirectory() ? directoryContent(absolute(path)) : undefined;
-      return { mode: found.mode & 0o777, uid: found.uid, gid: found.gid, text, bytes, isForeign, directory };
+      const isDatabase = directory === 'filled' && isDatabaseDirectory(absolute(path));
+      const { uid, gid } = found;
+      return { mode: found.mode & 0o777, uid, gid, text, bytes, isForeign, directory, isDatabase };
     },
   };
 }

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { routes } from '@serai/api';
+import { withImageVolumes } from '#model';
 import { mockProjectJob } from '#testing';
 import { composeDown } from './down.ts';
 
@@ -46,4 +47,36 @@ async function keptBy({ volumes = false, hasFile = true }): Promise<unknown> {
 test('a purge keeps the volumes of directories and unselected profiles, unless all are meant', async () => {
   assert.deepEqual(await keptBy({}), unselected);
   assert.deepEqual([await keptBy({ volumes: true }), await keptBy({ hasFile: false })], [[], []]);
+});
+
+test("a second purge finds the volumes of a purged project's images, and not another project's", async () => {
+  const volumeOf = (ID: string, Name: string, path: string): string => {
+    const group = { Name, KeepImageVolumes: true, Tasks: [{ Name }] };
+    const Release = { Groups: { [Name]: { Images: { [Name]: { Volumes: [path] } } } } };
+    const job = withImageVolumes({ Namespace: 'a', ID, TaskGroups: [group], Release } as never);
+    return `${Object.values(job.TaskGroups?.[0]?.Volumes ?? {})[0]?.Source}[0]`;
+  };
+  const own = [
+    volumeOf('shop', 'redis', '/data'),
+    volumeOf('shop', 'my-db', '/var/lib/my-db/data'),
+    volumeOf('shop', 'shop', '/data'),
+  ];
+  const all = [...own, volumeOf('shop-redis', 'data', '/a'), volumeOf('shop-my', 'db', '/var/lib/my-db/data')];
+  const deleted: string[] = [];
+  const value = async (route: unknown, { params }: { params?: { id: string } }): Promise<unknown> => {
+    if (route === routes.volumes.deleteHost) deleted.push(params?.id ?? '');
+    return route === routes.volumes.list ? all.map((Name) => ({ ID: Name, Name })) : undefined;
+  };
+  const follow = async () => ({ Status: 'succeeded' });
+  await composeDown({ client: { value }, namespace: 'a', follow, step() {}, note() {} } as never, {
+    project: 'shop',
+    id: 'shop',
+    isNamed: true,
+    purge: true,
+    volumes: true,
+    rollback: false,
+    confirm: async () => {},
+    read: async () => undefined,
+  });
+  assert.deepEqual(deleted, own);
 });

@@ -2,8 +2,9 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { Job } from '@serai/api';
 import { must } from '#base';
-import { scalingProblem, tasksOf, withCounts } from '#model';
+import { groupRelease, scalingProblem, tasksOf, withCounts, withRelease, withRevertedRelease } from '#model';
 import { shownFindings } from '../convert/findings.ts';
 import { planRelease, type ReleasePlan } from './plan.ts';
 import { isDownWhileReplaced } from './preview.ts';
@@ -232,10 +233,18 @@ test('writable files have one writer until their service is scaled', () => {
   }
 });
 
-test('writable files that can have no volume are a copy, with a warning', () => {
+test('writable files that can have no volume are rejected, unless they are declared as files', () => {
+  const errors = ({ findings }: ReleasePlan): string =>
+    findings.flatMap(({ kind, text }) => (kind === 'error' ? text : [])).join();
   const web = { image: 'a:1', volumes: ['./data:/data'] };
   const source = { files, text: JSON.stringify({ name: 'pr--12', services: { web } }) };
-  assert.match(notes(plan(web, { source })), /is lost with its instance/);
+  assert.match(errors(plan(web, { source })), /can't be a volume, since the project has "--"/);
+
+  const replicas = { ports: ['80:80'], deploy: { replicas: 2 } };
+  const reader = { ...replicas, volumes: ['./data:/data:ro'] };
+  assert.match(errors(plan({ ...web, ...replicas })), /^web: \.\/data .* replicas with fixed ports/);
+  assert.match(errors(plan(reader, {}, { writer: web })), /^web: /);
+  for (const accepted of [reader, { ...declaring('files'), ...replicas }]) assert.equal(errors(plan(accepted)), '');
 });
 
 test('a warning says that a volume starts empty without its subpath', () => {
@@ -251,12 +260,14 @@ test('a build goes on without a missing secret', () => {
   assert.doesNotMatch(JSON.stringify(first.stack.builds.get('web')), /gone/);
 });
 
-test('a tmpfs volume needs no Docker volume, unless the project has one', () => {
+test('a tmpfs volume needs no Docker volume, unless it is shared or the project has one', () => {
   const web = { volumes: ['ram:/run/a'] };
   const configOf = ({ job }: ReleasePlan): string => JSON.stringify(tasksOf(job)[0]?.Config);
   for (const part of [/"type":"tmpfs"/, /"size":1048576/, /"mode":1023/, /"exec":true/])
     assert.match(configOf(plan(web)), part);
-  assert.match(notes(plan(web, {}, { other: { image: 'b:1', ...web } })), /ram is shared, so it is on disk/);
+  const shared = plan(web, { node: { pin: { hostname: 'm1' } } }, { other: { image: 'b:1', ...web } });
+  assert.match(configOf(shared), /"source":"shop_ram".*"type":"tmpfs"/);
+  assert.deepEqual(shared.stack.hostVolumes, []);
   const old = plan(web, { volumes: 'docker', node: { pin: { hostname: 'm1' } } });
   assert.match(configOf(old), /shop_ram/);
   assert.equal(configOf(plan(web, { job: old.job })), configOf(old));
@@ -303,20 +314,23 @@ test('a wrong, contradictory or misplaced declaration is reported', () => {
   assert.equal(notes(plan(declaring('files'))), '');
 });
 
-test('a volume that started empty gets late files only while it is declared as files', () => {
-  const withoutDirectory = (web: object, inspection: object = {}): ReleasePlan => {
+test('a volume that started empty gets late files, unless they are data', () => {
+  const withoutDirectory = (web: object, inspection: object = {}, found?: object): ReleasePlan => {
     const text = JSON.stringify({ name: 'shop', services: { web: { restart: 'always', ...web } } });
-    return plan({}, { ...inspection, source: { text, files: { ...files, localFile: () => undefined } } });
+    return plan({}, { ...inspection, source: { text, files: { ...files, localFile: () => found } } });
   };
   const first = withoutDirectory(declaring(undefined));
-  assert.match(notes(plan(declaring(undefined), after(first))), /not uploaded.*x-serai-mount: files/);
+  const database = { ...local['./data'], isDatabase: true };
+  assert.equal(withoutDirectory(declaring(undefined), after(first), database).hcl, first.hcl);
   assert.equal(plan(declaring('data'), after(first)).hcl, first.hcl);
 
-  const late = plan(declaring('files'), after(first));
-  assert.deepEqual(late.stack.hostVolumes, first.stack.hostVolumes);
-  assert.equal(late.stack.uploads.get('web')?.[0]?.isOwnerOnly, false);
-  assert.equal(withoutDirectory(declaring('files'), after(late)).hcl, late.hcl);
-  assert.equal(plan(declaring(undefined), after(late)).hcl, first.hcl);
+  for (const holds of ['files', undefined]) {
+    const late = plan(declaring(holds), after(first));
+    assert.deepEqual(late.stack.hostVolumes, first.stack.hostVolumes);
+    assert.equal(late.stack.uploads.get('web')?.[0]?.isOwnerOnly, false);
+    assert.equal(withoutDirectory(declaring(holds), after(late)).hcl, late.hcl);
+    assert.equal(withoutDirectory(declaring(undefined), after(late), database).stack.uploads.size, 0);
+  }
 });
 
 test("a node's path stays until its recorded source changes", () => {
@@ -385,4 +399,15 @@ test('only the release that first declares files warns about its undo', () => {
   const first = plan(declaring('files'), after(plan(declaring(undefined))));
   assert.match(notes(first), /undoing this release may not restore/);
   assert.equal(notes(plan(declaring('files'), after(first))), '');
+});
+
+test('only a release with new files can fail on a conflict, until it has succeeded', () => {
+  const isChecked = (job: Job): boolean => groupRelease(job, 'web')?.HasNewSeeds === true;
+  const { job } = plan(declaring(undefined));
+  const first = withRelease(job, withRelease(plan({}).job, undefined));
+  const stable = { ...first, Stable: true };
+  assert.deepEqual(
+    [first, withRelease(job, first), withRelease(job, stable), withRevertedRelease(stable, first)].map(isChecked),
+    [true, true, false, false],
+  );
 });

@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 // Pushes the files that a Compose project mounts, with their owners and modes.
 
-import { readdir } from 'node:fs/promises';
-import { join } from 'node:path';
 import { AppError, localPlatform } from '#base';
 import { filesId, listFiles, type PackedEntry, type PushResult } from '#images';
 import { mountModeKey, parsePushedReference, pushedReference, shortDigest } from '#model';
 import type { Upload } from '../convert/service-context.ts';
+import { isDatabaseDirectory } from '../read/database-directory.ts';
 
 /** Gives an entry its owner and mode. Outside Linux, Docker lets every container use it, so the service's user gets it. */
 export function withOwner(
@@ -36,21 +35,10 @@ interface ListedUpload {
   readonly kept: string | undefined;
 }
 
-/** The files that mark the data directories of PostgreSQL, MySQL or MariaDB, MongoDB and Redis. */
-const databaseMarkers = ['PG_VERSION', 'ibdata1', 'WiredTiger', 'appendonlydir'];
-
-/** Whether a directory is a database server's, or only leads to one. */
-async function isDatabase(path: string): Promise<boolean> {
-  const all = await readdir(path, { withFileTypes: true }).catch(() => []);
-  if (all.some(({ name }) => databaseMarkers.includes(name))) return true;
-  const [only, other] = all.filter(({ name }) => !name.startsWith('.'));
-  return only?.isDirectory() === true && !other && (await isDatabase(join(path, only.name)));
-}
-
 /** Whether an upload is data that has already filled its volume. Unless declared, only a database's directory is data. */
-async function isUploadedData({ isSeed, holds, earlier, isRecreated, paths }: Upload): Promise<boolean> {
+function isUploadedData({ isSeed, holds, earlier, isRecreated, paths }: Upload): boolean {
   if (!isSeed || isRecreated || earlier === undefined || !paths[0]) return false;
-  return holds ? holds === 'data' : await isDatabase(paths[0].source);
+  return holds ? holds === 'data' : isDatabaseDirectory(paths[0].source);
 }
 
 /** Maximum size in bytes of an upload that `compose exec` and `restart` compare with the release. A larger one gets no warning. */
@@ -58,7 +46,7 @@ const maxComparedUploadBytes = 16 * 1024 * 1024;
 
 /** Returns the path that was edited last, if an upload differs from what its service has. */
 export async function lastEditOf(upload: Upload): Promise<string | undefined> {
-  if (!upload.earlier || (await isUploadedData(upload))) return undefined;
+  if (!upload.earlier || isUploadedData(upload)) return undefined;
   const entries = await listFiles(upload.paths, () => {});
   const bytes = entries.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
   if (bytes > maxComparedUploadBytes || (await listUpload(upload)).kept) return undefined;
@@ -75,7 +63,7 @@ export async function listUpload(
   warn: (text: string) => void = () => {},
 ): Promise<ListedUpload> {
   const { paths, earlier, isSeed } = upload;
-  if (await isUploadedData(upload)) {
+  if (isUploadedData(upload)) {
     if (!upload.holds)
       warn(
         `${paths[0]?.source} is a database, so it is not uploaded again: its volume has its own data. To say so, add "${mountModeKey}: data" to its mount`,
@@ -96,7 +84,7 @@ export async function listUpload(
     if (!isSeed) throw cause;
     throw new AppError(
       'invalid',
-      `cannot upload ${paths[0]?.source}: ${AppError.from(cause).message}. If the cluster does not need this machine's data, move it away`,
+      `cannot upload ${paths[0]?.source}: ${AppError.from(cause).message}. If the cluster does not need this machine's data, move it away. If its volume exists, "${mountModeKey}: data" in its mount stops the uploads`,
       { cause },
     );
   }

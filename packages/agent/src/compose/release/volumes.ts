@@ -2,7 +2,7 @@
 // The host volumes of a Compose project.
 
 import { type HostVolumeStub, routes, unlessStatus } from '@serai/api';
-import { isProjectVolume, isPurgedVolume } from '#model';
+import { isImageVolumeOf, isProjectVolume, isPurgedVolume } from '#model';
 import type { ComposeSession } from './session.ts';
 
 /** Returns the host volumes of the namespace, or undefined if the token may not list them. */
@@ -21,7 +21,6 @@ export async function purgedHostVolumes(
   const project = await unlessStatus([404], session.client.value(routes.project.get, { params: { id } }));
   const all = await listHostVolumes(session);
   if (project) return all?.filter(({ Name }) => isPurgedVolume(Name, project.OwnVolumes ?? []));
-  return all?.filter(({ Name }) =>
-    isProjectVolume(Name, { Namespace: session.namespace, ID: id }, undefined),
-  );
+  const gone = { Namespace: session.namespace, ID: id };
+  return all?.filter(({ Name }) => isProjectVolume(Name, gone, undefined) || isImageVolumeOf(Name, gone));
 }

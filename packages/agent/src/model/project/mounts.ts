@@ -3,7 +3,7 @@
 
 import { posix } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import type { Constraint, Job, ProjectVolume, Task } from '@serai/api';
+import type { Constraint, Job, ProjectVolume, Task, VolumeRequest } from '@serai/api';
 import { isSystemPath } from '../drivers/system-paths.ts';
 import { volumeBlocksOf, volumeMountsOf } from '../job-parts.ts';
 import { singleWriterMode } from '../release/volume-writers.ts';
@@ -146,6 +146,10 @@ export const isPurgedVolume = (name: string, own: readonly string[]): boolean =>
   own.includes(withoutReplicaIndex(name));
 
 const isBindMountVolume = (name: string): boolean => /--(path|files)\.[\w-]*-[0-9a-f]{8}$/.test(name);
+
+/** Whether a volume stands for a project's directory that was missing or empty at its first release. */
+export const startedEmpty = (volume: VolumeRequest | undefined): boolean =>
+  volume !== undefined && !volume.PerAlloc && volume.Name.startsWith('path.') && isBindMountVolume(volume.Source);
 
 /** Whether a purge deletes a directory's volume that no task has written to: not if a version of its job declares data. */
 export function isPurgedIfUnwritten(name: string, versions: readonly Job[]): boolean {

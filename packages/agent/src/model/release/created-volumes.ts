@@ -70,7 +70,7 @@ export function withImageVolumes(job: Job): Job {
 }
 
 /** Returns the volume for an image's `VOLUME`. Its name is readable, with a hash that keeps similar ones apart. */
-function imageVolume({ Namespace }: Job, identity: readonly string[]): VolumeRequest {
+function imageVolume({ Namespace }: Pick<Job, 'Namespace'>, identity: readonly string[]): VolumeRequest {
   const words = [...new Set(identity)].join('-').replace(/[^\w.]+/g, '-');
   const Name = `${words.slice(0, 80)}-${hash32(JSON.stringify(identity)).toString(16).padStart(8, '0')}`;
   return make(VolumeRequest, {
@@ -82,6 +82,31 @@ function imageVolume({ Namespace }: Job, identity: readonly string[]): VolumeReq
     Create: true,
     FromImage: true,
   });
+}
+
+/** Maximum number of words after the job's ID in the name of an image's volume that is recognized without its job. */
+const maxGuessedWords = 10;
+
+/**
+ * Whether a volume was created for an image's `VOLUME` in a job that may be gone. Its name could also be that of a job
+ * with a longer ID, so this looks for a group, task and path that give its hash.
+ */
+export function isImageVolumeOf(name: string, job: Pick<Job, 'Namespace' | 'ID'>): boolean {
+  const source = name.replace(/\[\d+\]$/, '');
+  const prefix = `${job.Namespace}/${job.ID}-`;
+  const words = source.slice(prefix.length).split('-').slice(0, -1);
+  if (source === name || !source.startsWith(prefix) || words.length > maxGuessedWords) return false;
+  const pathsOf = ([first, ...rest]: readonly string[]): string[] =>
+    rest.length === 0 ? [first ?? ''] : pathsOf(rest).flatMap((tail) => [`${first}/${tail}`, `${first}-${tail}`]);
+  // A name has no repetitions, such as a task that is named after its group.
+  for (let end = 0; end < words.length; end++)
+    for (let split = 0; split <= end; split++) {
+      const group = words.slice(0, split).join('-') || job.ID;
+      const task = words.slice(split, end).join('-') || group;
+      const isIt = (path: string): boolean => imageVolume(job, [job.ID, group, task, `/${path}`]).Source === source;
+      if (pathsOf(words.slice(end)).some(isIt)) return true;
+    }
+  return false;
 }
 
 function mountTargetsOf({ VolumeMounts, Config }: Task): Set<string> {

@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 // What clients report about the `seed` of a `volume_mount`.
 
-import type { TaskGroup } from '@serai/api';
+import type { Allocation, Job, TaskGroup } from '@serai/api';
+import { groupRelease } from './release.ts';
 
 /** The type of the task event that names the changes of a seed that a volume did not get. */
 export const unseededEventType = 'Volume not updated';
-
-/** The key in the details of a "Volume not updated" event that names the files that were withheld, and their mount. */
-export const withheldDetail = 'withheld';
 
 /** What a seeded volume holds: `files` that follow their seed, or `data` that is seeded once. */
 export type SeedMode = 'files' | 'data';
@@ -28,3 +26,9 @@ export const seedSourcesOf = (group: TaskGroup | undefined): string =>
     )
     .map(({ GetterSource }) => GetterSource)
     .join();
+
+/** Whether an allocation is starting for a release with new seeds. Any other start must not fail on a conflict with them. */
+export const isReleasingSeeds = (alloc: Allocation, job: Job): boolean =>
+  groupRelease(job, alloc.TaskGroup)?.HasNewSeeds === true &&
+  alloc.DeploymentID !== '' &&
+  alloc.DeploymentStatus?.Healthy !== true;

@@ -35,7 +35,6 @@ import { downGroups } from './release-verdict.ts';
 import { hasStoppedFirst, type Rollout, type RolloutData } from './rollout-data.ts';
 import { reportSkippedServices } from './skipped-services.ts';
 import { undoRollout } from './undo.ts';
-import { withheldFileWarnings } from './withheld-files.ts';
 
 const takesEffect = {
   node: 'when one can',
@@ -207,14 +206,6 @@ async function deploy(run: Rollout<ProjectName>): Promise<void> {
   const state = run.context.store.snapshot();
   const current = state.job(run.args.Namespace, run.args.ID);
 
-  if (status.kind === 'done')
-    await run.warn(
-      ...withheldFileWarnings(
-        run.args,
-        state.allocsByJob(run.args.Namespace, run.args.ID),
-        Target.sinceIndex,
-      ),
-    );
   if (current) await run.warn(...staleIngressWarnings(state, current, Target.sinceIndex));
 
   await run.save((tx) => {

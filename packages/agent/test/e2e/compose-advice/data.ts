@@ -231,30 +231,17 @@ export const fileAdvice: readonly Advice[] = [
     },
   },
   {
-    file: 'compose/convert/bind-sources.ts',
-    says: 'To deliver them, add',
+    file: 'client/task-runner/hooks/volume-seeds.ts',
+    says: 'To replace them, first run',
     provoke: async (app) => {
-      app.file('out/late', 'late');
-      return await app.compose('up -verbose');
-    },
-    follow: async (app) => {
-      const out = { type: 'bind', source: './out', target: '/out', 'x-serai-mount': 'files' };
-      await app.write({ web: { volumes: [out] } }).compose('up');
-      await app.sees('web', 'cat /out/late', 'late');
-    },
-  },
-  {
-    file: 'server/projects/withheld-files.ts',
-    says: 'own: use',
-    provoke: async (app) => {
-      await app.sees('web', 'echo written >/out/late', '');
-      app.file('out/late', 'mine');
-      return await app.compose('up');
+      app.file('out/report', 'mine');
+      return await app.composeFails('up');
     },
     follow: async (app, command) => {
       await app.sees('web', 'busybox ln -sf busybox /bin/tar', '');
-      await app.ok(`${command} out/late web:/out/`);
-      await app.sees('web', 'cat /out/late', 'mine');
+      await app.ok(command.replace('FILE', 'out/report').replace('FILE', 'report'));
+      await app.compose('up');
+      await app.sees('web', 'cat /out/report', 'mine');
     },
   },
   {

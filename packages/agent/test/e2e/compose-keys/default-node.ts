@@ -60,7 +60,10 @@ export async function checkWritableMounts(machine: ComposeMachine): Promise<void
     assert.equal(sh('writer', 'busybox base64 -w0 /etc/localtime'), readFileSync('/etc/localtime', 'base64'));
   sh('writer', 'echo live >>/data/rows && echo shared >/media/file');
   write({ 'data/conf': 'two\n', 'data/rows': 'tried\n', 'app.ini': 'two\n' });
-  assert.match(await compose('up'), /writer: your changes to rows in \/data are not applied/);
+  await assert.rejects(compose('up'), /your changes to rows in \/data conflict.*previous release is serving|previous release is serving.*your changes to rows in \/data conflict/s);
+  assert.equal(sh('writer', 'echo $(cat /data/conf /data/rows /app.ini)'), 'one local live one');
+  write({ 'data/rows': 'local\n' });
+  await compose('up');
   assert.equal(
     sh('writer', 'echo own >>/app.ini; echo $(cat /data/conf /data/rows /app.ini)'),
     'two local live two own',
@@ -90,27 +93,14 @@ export async function checkWritableMounts(machine: ComposeMachine): Promise<void
 
 export async function checkDeclaredMounts(machine: ComposeMachine): Promise<void> {
   const { write, define, compose, sh } = await deployer(machine, 'declared');
-  const declare = (holds?: string): void => {
-    const volumes = ['/site', '/late'].map((target) => ({
-      type: 'bind',
-      source: `.${target}`,
-      target,
-      'x-serai-mount': holds,
-    }));
-    define({ cms: { ...base, volumes } });
-  };
+  const late = { type: 'bind', source: './late', target: '/late' };
+  define({ cms: { ...base, volumes: [{ type: 'bind', source: './site', target: '/site', 'x-serai-mount': 'files' }, late] } });
   write({ 'site/page': 'one\n', 'site/count': '0\n' });
-  declare();
   await compose('up');
   sh('cms', 'echo 9 >/site/count; echo own >/late/own');
 
-  write({ 'site/page': 'two\n', 'site/logo': '\0', 'late/conf': 'late\n' });
-  const withheld = await compose('up');
-  assert.match(withheld, /without your changes to logo, page in \/site.*x-serai-mount: files/);
-  assert.match(withheld, /\.\/late are not uploaded.*\n==> Released/);
-
-  declare('files');
-  assert.doesNotMatch(await compose('up'), /x-serai-mount/);
+  write({ 'site/page': 'two\n', 'site/logo.png': '\0', 'late/conf': 'late\n' });
+  await compose('up');
   assert.equal(sh('cms', 'echo $(cat /site/page /site/count /late/*)'), 'two 9 late own');
   await assert.rejects(
     compose('run -i=false -volume-access=ro cms touch /site/run'),

@@ -295,7 +295,6 @@ export async function release(
   if (returnsAtOnce) return (await detachFromProject(context, api, change)) || whenDone;
   if (isOperationOpen(change.operation)) session.step(`Releasing "${id}"`);
   const onSuccess = async (): Promise<void> => {
-    session.report(plan.findings.filter(({ kind }) => kind === 'withheld'));
     ui.output([`==> Released "${id}"`, ...(await composeAddresses(session, id))].join('\n    '));
   };
   return (await awaitProject(context, api, { ...change, onSuccess })) || whenDone;

@@ -6,7 +6,7 @@ import { posix } from 'node:path';
 import type { TaskGroup, VolumeMount, VolumeRequest } from '@serai/api';
 import { AppError, parseMountInfo } from '#base';
 import type { Mount, TaskSetup } from '#drivers';
-import { allocIndex } from '#model';
+import { allocIndex, startedEmpty } from '#model';
 import { containerOwner } from '../../artifacts/container-owner.ts';
 import type { HostReader } from '../../host/host-reader.ts';
 import { taskEnv } from '../../task/env-builder.ts';
@@ -44,8 +44,10 @@ export const volumeMountsHook = ({
         throw new AppError('unavailable', `volume: ${source} does not exist on this node`);
     }
     await reportSubmounts(context, mounts, host);
-    const isCreated = asked.map(({ Volume }) => requestOf(context.group, Volume).Create);
-    const prepared = mounts.map((mount, i) => (isCreated[i] ? initialized(context, mount, env) : mount));
+    const requests = asked.map(({ Volume }) => requestOf(context.group, Volume));
+    const prepared = mounts
+      .map((mount, i): Mount => (startedEmpty(requests[i]) ? { ...mount, hidesImage: true } : mount))
+      .map((mount, i) => (requests[i]?.Create ? initialized(context, mount, env) : mount));
     return { mounts: await Promise.all(prepared) };
   },
   checkAllowed: (context, { env, mounts }) => {

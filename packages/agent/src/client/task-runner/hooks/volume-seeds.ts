@@ -5,18 +5,18 @@ import { createHash } from 'node:crypto';
 import { rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { VolumeMount } from '@serai/api';
-import { KeyedSemaphore, SafeDir } from '#base';
+import { AppError, KeyedSemaphore, SafeDir } from '#base';
 import type { Mount } from '#drivers';
-import { withheldDetail } from '#model';
+import { composeCommand, isReleasingSeeds, mountModeKey, startedEmpty } from '#model';
 import { taskEnv } from '../../task/env-builder.ts';
 import { taskEvents } from '../../task/task-events.ts';
 import type { TaskContext, TaskHook } from '../../task/task-hook.ts';
 import type { CsiVolumes } from '../../volumes/open-csi.ts';
-import { linkSeededFile, seedVolume } from '../../volumes/seed.ts';
+import { linkSeededFile, type SeedOutcome, seedVolume } from '../../volumes/seed.ts';
 import { mountOf } from './volume-mounts.ts';
 
 /** Number of files that an event names. */
-const namedFiles = 5;
+const namedFiles = 3;
 
 const seededMounts = ({ task }: TaskContext): VolumeMount[] =>
   (task.VolumeMounts ?? []).filter(({ Seed }) => Seed);
@@ -30,31 +30,37 @@ function linkPath({ alloc, task }: TaskContext, volume: string): string {
 const named = (paths: readonly string[]): string =>
   `${paths.slice(0, namedFiles).join(', ')}${paths.length > namedFiles ? ', …' : ''}`;
 
-/** Reports the files that seeding has deleted or withheld. */
-function report(
-  context: TaskContext,
-  { isFile, skipped, deleted }: Awaited<ReturnType<typeof seedVolume>>,
-  { target, readOnly, mode, isInUse }: Mount & { readonly mode: string; readonly isInUse: boolean },
-): void {
-  if (deleted.length > 0)
-    context.emit(
-      taskEvents.unseeded(`deleted ${named(deleted)} in ${target}, which your files no longer have`),
-    );
+const doubts = {
+  database: 'could be mixed into a database of the service',
+  open: 'could replace a database that another instance has open',
+  size: 'cannot be checked, since the volume is too large to compare',
+};
 
-  const awaitsWriter = isInUse && mode !== 'files';
-  // The writer applies or reports them when it is replaced.
-  if (skipped.length === 0 || (readOnly && awaitsWriter)) return;
+type Outcome = SeedOutcome & { readonly isFile: boolean };
 
-  const what = isFile ? target : `${named(skipped)} in ${target}`;
-  const why = awaitsWriter
-    ? 'since another instance can write there: stop all its writers and start them again, or mount it read-only'
-    : "to keep the service's data there: make them in the container";
-  context.emit(
-    taskEvents.unseeded(`your changes to ${what} are not applied, ${why}`, {
-      [withheldDetail]: what,
-      seed_mode: mode,
-    }),
-  );
+/** Describes the changes of a seed that a volume can't get. */
+const conflictText = ({ isFile, conflicts, doubt }: Outcome, target: string): string =>
+  `your changes to ${isFile ? target : `${named(conflicts)} in ${target}`} ${doubt ? doubts[doubt] : 'conflict with what the service has written'}`;
+
+/** Returns the error that fails the release of a Compose service, with the ways out. */
+function conflictError({ job, task }: TaskContext, outcome: Outcome, target: string): AppError {
+  const { isFile, doubt } = outcome;
+  const ways = [
+    `To keep the service's files, undo yours, or add "${mountModeKey}: data" to the mount, in the long syntax`,
+  ];
+  const copy = composeCommand(job, `cp FILE ${task.Name}:${target}${isFile ? '' : '/FILE'}`);
+  if (!doubt) ways.push(`To replace them, first run "${copy}"`);
+  else if (doubt !== 'size') ways.push(`If it holds no database, add "${mountModeKey}: files"`);
+  return new AppError('conflict', [conflictText(outcome, target), ...ways].join('. '));
+}
+
+/** Reports the files that seeding has deleted, kept or left out. */
+function report({ emit }: TaskContext, outcome: Outcome, target: string): void {
+  const { skipped, conflicts, deleted } = outcome;
+  const gone = (paths: readonly string[]): string => `${named(paths)} in ${target}, which your files no longer have`;
+  if (deleted.length > 0) emit(taskEvents.unseeded(`deleted ${gone(deleted)}`));
+  if (conflicts.length > 0) emit(taskEvents.unseeded(`${conflictText(outcome, target)}, so they are not applied`));
+  else if (skipped.length > 0) emit(taskEvents.unseeded(`kept ${gone(skipped)}, as it may be the service's data`));
 }
 
 const taskKey = ({ alloc, task }: TaskContext): string => `${alloc.ID} ${task.Name}`;
@@ -87,15 +93,21 @@ export const volumeSeedsHook = ({ csi }: { readonly csi: Pick<CsiVolumes, 'mount
           const isInUse = [...writers].some(
             ([key, paths]) => key !== taskKey(context) && paths.includes(mount.source),
           );
-          const mode = asked.SeedMode ?? '';
+          const isRelease = isReleasingSeeds(context.alloc, job);
           const outcome = await seedVolume(new SafeDir(mount.source), seed, {
             job,
-            mode,
+            mode: asked.SeedMode,
             isRestart: !first,
+            isRelease,
+            keepsOwner: startedEmpty(context.group.Volumes?.[asked.Volume]),
             isInUse,
             signal,
           });
-          report(context, outcome, { ...mount, mode, isInUse });
+          // The writer applies them when it is replaced.
+          const awaitsWriter = mount.readOnly && outcome.doubt === 'open';
+          if (isRelease && outcome.conflicts.length > 0 && !awaitsWriter)
+            throw conflictError(context, outcome, mount.target);
+          if (!awaitsWriter) report(context, outcome, mount.target);
           return outcome.isFile;
         });
         const source = isFile ? linkPath(context, mount.source) : mount.source;

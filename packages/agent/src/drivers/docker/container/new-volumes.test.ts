@@ -34,3 +34,16 @@ test('a new volume goes to the first image with its directory, even after a writ
   assert.equal(await fs.readFile(`${source}/sub/b`, 'utf8'), 'image');
   assert.deepEqual(await fs.readdir(root), ['media']);
 });
+
+test("a volume for a bind mount gets the image's owner, but not its files", { skip }, async (t) => {
+  const root = await fs.mkdtemp(`${tmpdir()}/volumes-`);
+  t.after(() => fs.rm(root, { recursive: true }));
+  const source = `${root}/site`;
+  await fs.mkdir(source);
+  const mount = { source, target: '/m', readOnly: false, propagation: 'private', jobVersion: '1' } as const;
+  await new NewVolumes().fill({ ...mount, isNew: true, hidesImage: true }, async (path) => {
+    await fs.writeFile(`${path}/index.html`, 'image');
+    await fs.chown(path, 1000, 1000);
+  });
+  assert.deepEqual([(await fs.stat(source)).uid, await fs.readdir(source)], [1000, []]);
+});

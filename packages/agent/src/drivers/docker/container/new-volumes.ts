@@ -59,13 +59,14 @@ async function isFilledBy(copy: CopyImage, path: string): Promise<boolean> {
 }
 
 /** The daemon follows links as root, so it copies to a directory that no task can reach. Returns whether it had anything. */
-async function fillFromStage(volume: string, copy: CopyImage): Promise<boolean> {
+async function fillFromStage({ source: volume, hidesImage }: Mount, copy: CopyImage): Promise<boolean> {
   const staged = await mkdtemp(join(dirname(volume), '.image-'));
   try {
     const { uid, gid, mode } = await lstat(volume);
     await chown(staged, uid, gid);
     await chmod(staged, mode);
     if (!(await isFilledBy(copy, staged))) return false;
+    for (const name of hidesImage ? await readdir(staged) : []) await rm(join(staged, name), { recursive: true });
     await merge(staged, volume);
     return true;
   } catch (error) {
@@ -94,17 +95,18 @@ export class NewVolumes {
     }
   }
 
-  async #fill({ source, isNew, jobVersion }: Mount, copy: CopyImage): Promise<void> {
+  async #fill(mount: Mount, copy: CopyImage): Promise<void> {
+    const { source, isNew, hidesImage, jobVersion } = mount;
     // Only root can pass on an image's owners.
-    if (!jobVersion || process.getuid?.() !== 0) return isNew && (await copy(source));
+    if (!jobVersion || process.getuid?.() !== 0) return isNew && !hidesImage ? await copy(source) : undefined;
     const waiting = this.#waiting.get(source);
     if (waiting?.jobVersion === jobVersion && waiting.state === (await stateOf(source))) {
-      if (await fillFromStage(source, copy)) this.#waiting.delete(source);
+      if (await fillFromStage(mount, copy)) this.#waiting.delete(source);
       return;
     }
     if (!isNew) return;
     this.#waiting.delete(source);
-    if ((await readdir(source)).length > 0 || (await fillFromStage(source, copy))) return;
+    if ((await readdir(source)).length > 0 || (await fillFromStage(mount, copy))) return;
     if ((await lstat(source)).uid !== 0) return;
     this.#waiting.set(source, { jobVersion, state: await stateOf(source) });
     const [oldest = ''] = this.#waiting.keys();

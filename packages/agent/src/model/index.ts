@@ -131,7 +131,12 @@ export * from './pushed-images.ts';
 export { canSpareServer } from './quorum.ts';
 export * from './quota.ts';
 export * from './readiness.ts';
-export { isImageVolumeOf, unqualifiedVolumeName, withCreatedVolumes, withImageVolumes } from './release/created-volumes.ts';
+export {
+  isImageVolumeOf,
+  unqualifiedVolumeName,
+  withCreatedVolumes,
+  withImageVolumes,
+} from './release/created-volumes.ts';
 export { excludeEachOther } from './release/exclusive.ts';
 export {
   handoverModes,

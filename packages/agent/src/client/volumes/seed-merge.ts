@@ -47,11 +47,16 @@ const journalFile = /-(wal|shm|journal)$/;
 /** Python replaces these when their sources change. */
 const cacheFile = /(^|\/)__pycache__(\/|$)/;
 /** Matches the names of binary files that are no part of a database. */
-const assetFile = /\.(png|jpe?g|gif|webp|avif|ico|woff2?|[ot]tf|eot|pdf|mp[34]|webm|wasm|jar|mo|pyc|DS_Store)$/i;
+const assetFile =
+  /\.(png|jpe?g|gif|webp|avif|ico|woff2?|[ot]tf|eot|pdf|mp[34]|webm|wasm|jar|mo|pyc|DS_Store)$/i;
 const logFile = /\.(log|pid)$/;
 
 /** Returns the `incoming` paths that would mix two databases: binary files beside one that tasks have written. */
-function databaseParts(versions: Versions, incoming: readonly string[], taskChanges: readonly string[]): string[] {
+function databaseParts(
+  versions: Versions,
+  incoming: readonly string[],
+  taskChanges: readonly string[],
+): string[] {
   const isUnknown = (path: string): boolean =>
     versions.volume.get(path) === 'other' && ![assetFile, logFile, cacheFile].some((each) => each.test(path));
   const written = taskChanges.filter((path) => isUnknown(path) || mayBeData(path, versions));
@@ -60,7 +65,8 @@ function databaseParts(versions: Versions, incoming: readonly string[], taskChan
 }
 
 const mayBeData = (path: string, { own, seed, volume }: Versions): boolean =>
-  journalFile.test(path) || (!assetFile.test(path) && [own, seed, volume].some((each) => isBinary(each.get(path))));
+  journalFile.test(path) ||
+  (!assetFile.test(path) && [own, seed, volume].some((each) => isBinary(each.get(path))));
 
 /**
  * Three-way merge of a volume with its new seed, the files that a job supplies for it. It skips the paths that tasks
@@ -70,7 +76,11 @@ export function mergeSeed(versions: Versions): SeedChanges {
   const { own, agreed, seed, volume, wasWritten, isInUse, isFiles, wasFiles, isRelease } = versions;
   // Once a conflict is resolved, the next edit of that text file needs no new resolution.
   const isResolved = (path: string): boolean =>
-    isRelease && seed.has(path) && agreed.has(path) && agreed.get(path) === volume.get(path) && !mayBeData(path, versions);
+    isRelease &&
+    seed.has(path) &&
+    agreed.has(path) &&
+    agreed.get(path) === volume.get(path) &&
+    !mayBeData(path, versions);
   const isChangedByTask = (path: string): boolean =>
     volume.get(path) !== own.get(path) &&
     !(volume.get(path) === 'directory' && seed.get(path) === 'directory') &&

@@ -147,7 +147,7 @@ test('an empty seed passes on its mode, and leaves the volume empty', async (t) 
 });
 
 test('changes arrive beside a running writer, and a restart does not bring an older seed back', async (t) => {
-  const { write, start, release, content } = scene(t);
+  const { write, release, content } = scene(t);
   await release({ conf: '0' });
   assert.deepEqual(await release({ conf: '1' }, { isInUse: true }), []);
   write({ rows: 'live' });
@@ -284,6 +284,8 @@ test('a release with a conflict writes nothing, and one after its resolution eve
   assert.deepEqual(await release({ conf: '2', rows: 'mine' }, { isRelease }), []);
   assert.deepEqual(await release({ conf: '2', rows: 'edited' }, { isRelease }), []);
   assert.deepEqual(content(), { conf: '2', rows: 'edited' });
+  write({ rows: 'live' });
+  assert.deepEqual(await release({ conf: '2', rows: 'mine' }, { isRelease }), ['rows']);
 });
 
 test("a copy of the service's file is no change, however the service goes on", async (t) => {

@@ -240,7 +240,12 @@ async function writeRecord(volume: SafeDir, record: SeedRecord): Promise<void> {
 }
 
 /** Returns the files that tasks have written, each with the content that it last had in common with a seed. */
-function agreedFiles({ Agreed }: SeedRecord, own: Contents, seed: Contents, volume: Contents): Map<string, string> {
+function agreedFiles(
+  { Agreed }: SeedRecord,
+  own: Contents,
+  seed: Contents,
+  volume: Contents,
+): Map<string, string> {
   const earlier = Object.entries(Agreed ?? {}).filter(([path]) => seed.has(path) || volume.has(path));
   const same = [...seed].filter(([path, content]) => content !== 'directory' && volume.get(path) === content);
   const isOfTask = ([path]: readonly [string, string]): boolean => volume.get(path) !== own.get(path);
@@ -251,7 +256,15 @@ function agreedFiles({ Agreed }: SeedRecord, own: Contents, seed: Contents, volu
 async function applyPaths(
   volume: SafeDir,
   applied: readonly string[],
-  { entries, found, signal }: { readonly entries: ReadonlyMap<string, SeedEntry>; readonly found: Contents; readonly signal: AbortSignal },
+  {
+    entries,
+    found,
+    signal,
+  }: {
+    readonly entries: ReadonlyMap<string, SeedEntry>;
+    readonly found: Contents;
+    readonly signal: AbortSignal;
+  },
 ): Promise<string[]> {
   const written = applied.filter((path) => entries.has(path));
   const deleted = applied.filter((path) => !entries.has(path));
@@ -300,7 +313,14 @@ async function applySeed(
   const own = ownFiles(before, found);
   const agreed = agreedFiles(before, own, seed, found);
   const past = { own, agreed, wasWritten: before.IsWritten, wasFiles: before.IsFiles };
-  const { applied, isWritten, ...left } = mergeSeed({ ...past, seed, volume: found, isInUse, isFiles, isRelease });
+  const { applied, isWritten, ...left } = mergeSeed({
+    ...past,
+    seed,
+    volume: found,
+    isInUse,
+    isFiles,
+    isRelease,
+  });
   const { skipped, conflicts } = left;
   if (isRelease && conflicts.length > 0) return { ...left, deleted: [] };
   // What stays although the seed lacks it is the tasks' from now on.
@@ -322,9 +342,12 @@ async function applySeed(
 
   const isComplete = !skipped.some((path) => seed.has(path));
   for (const [path, stat] of isComplete && !isWritten ? stats : [])
-    if (stat.kind !== 'symlink' && !(keepsOwner && path === '')) await volume.setAttributes(path, attributesOf(stat));
+    if (stat.kind !== 'symlink' && !(keepsOwner && path === ''))
+      await volume.setAttributes(path, attributesOf(stat));
   const Files = Object.fromEntries(ownFiles(record, seed));
-  await writeRecord(volume, { ...record, Files, Pending: null, Seed: isComplete ? hash : '' });
+  for (const path of applied) agreed.delete(path);
+  const Agreed = Object.fromEntries(agreed);
+  await writeRecord(volume, { ...record, Files, Agreed, Pending: null, Seed: isComplete ? hash : '' });
   return { ...left, deleted };
 }
 

@@ -2,7 +2,13 @@
 // Converts a Compose service's bind mounts. Pure.
 
 import { AppError } from '#base';
-import { isSystemPath, isTimeZonePath, legacyFilesDirectory, mountedFileItemPrefix, mountModeKey } from '#model';
+import {
+  isSystemPath,
+  isTimeZonePath,
+  legacyFilesDirectory,
+  mountedFileItemPrefix,
+  mountModeKey,
+} from '#model';
 import type { ComposeMount } from '../read/values.ts';
 import { bindSourceOf, filesDirectory, filesSeedOf, isLocalDatabase, recordSource } from './bind-sources.ts';
 import { attribute, block, type HclNode } from './hcl.ts';
@@ -57,7 +63,10 @@ function addSeed(mount: ComposeMount, mounts: Mounts): string {
   const { context, uploads, contents } = mounts;
   const destination = filesSeedOf(mount, context);
   const found = context.localFile(mount.source);
-  const isHere = found !== undefined && (found.directory !== 'empty' || mount.holds === 'files') && !isLocalDatabase(mount, context);
+  const isHere =
+    found !== undefined &&
+    (found.directory !== 'empty' || mount.holds === 'files') &&
+    !isLocalDatabase(mount, context);
   if (!found && mount.holds !== 'data')
     context.remark(`${mount.source} is missing here, so its volume stays as it is`);
 

@@ -61,7 +61,11 @@ test("a second purge finds the volumes of a purged project's images, and not ano
     volumeOf('shop', 'my-db', '/var/lib/my-db/data'),
     volumeOf('shop', 'shop', '/data'),
   ];
-  const all = [...own, volumeOf('shop-redis', 'data', '/a'), volumeOf('shop-my', 'db', '/var/lib/my-db/data')];
+  const all = [
+    ...own,
+    volumeOf('shop-redis', 'data', '/a'),
+    volumeOf('shop-my', 'db', '/var/lib/my-db/data'),
+  ];
   const deleted: string[] = [];
   const value = async (route: unknown, { params }: { params?: { id: string } }): Promise<unknown> => {
     if (route === routes.volumes.deleteHost) deleted.push(params?.id ?? '');

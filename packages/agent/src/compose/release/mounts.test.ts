@@ -244,7 +244,8 @@ test('writable files that can have no volume are rejected, unless they are decla
   const reader = { ...replicas, volumes: ['./data:/data:ro'] };
   assert.match(errors(plan({ ...web, ...replicas })), /^web: \.\/data .* replicas with fixed ports/);
   assert.match(errors(plan(reader, {}, { writer: web })), /^web: /);
-  for (const accepted of [reader, { ...declaring('files'), ...replicas }]) assert.equal(errors(plan(accepted)), '');
+  for (const accepted of [reader, { ...declaring('files'), ...replicas }])
+    assert.equal(errors(plan(accepted)), '');
 });
 
 test('a warning says that a volume starts empty without its subpath', () => {
@@ -407,7 +408,9 @@ test('only a release with new files can fail on a conflict, until it has succeed
   const first = withRelease(job, withRelease(plan({}).job, undefined));
   const stable = { ...first, Stable: true };
   assert.deepEqual(
-    [first, withRelease(job, first), withRelease(job, stable), withRevertedRelease(stable, first)].map(isChecked),
+    [first, withRelease(job, first), withRelease(job, stable), withRevertedRelease(stable, first)].map(
+      isChecked,
+    ),
     [true, true, false, false],
   );
 });

@@ -149,7 +149,10 @@ const isBindMountVolume = (name: string): boolean => /--(path|files)\.[\w-]*-[0-
 
 /** Whether a volume stands for a project's directory that was missing or empty at its first release. */
 export const startedEmpty = (volume: VolumeRequest | undefined): boolean =>
-  volume !== undefined && !volume.PerAlloc && volume.Name.startsWith('path.') && isBindMountVolume(volume.Source);
+  volume !== undefined &&
+  !volume.PerAlloc &&
+  volume.Name.startsWith('path.') &&
+  isBindMountVolume(volume.Source);
 
 /** Whether a purge deletes a directory's volume that no task has written to: not if a version of its job declares data. */
 export function isPurgedIfUnwritten(name: string, versions: readonly Job[]): boolean {

@@ -97,13 +97,16 @@ export function isImageVolumeOf(name: string, job: Pick<Job, 'Namespace' | 'ID'>
   const words = source.slice(prefix.length).split('-').slice(0, -1);
   if (source === name || !source.startsWith(prefix) || words.length > maxGuessedWords) return false;
   const pathsOf = ([first, ...rest]: readonly string[]): string[] =>
-    rest.length === 0 ? [first ?? ''] : pathsOf(rest).flatMap((tail) => [`${first}/${tail}`, `${first}-${tail}`]);
+    rest.length === 0
+      ? [first ?? '']
+      : pathsOf(rest).flatMap((tail) => [`${first}/${tail}`, `${first}-${tail}`]);
   // A name has no repetitions, such as a task that is named after its group.
   for (let end = 0; end < words.length; end++)
     for (let split = 0; split <= end; split++) {
       const group = words.slice(0, split).join('-') || job.ID;
       const task = words.slice(split, end).join('-') || group;
-      const isIt = (path: string): boolean => imageVolume(job, [job.ID, group, task, `/${path}`]).Source === source;
+      const isIt = (path: string): boolean =>
+        imageVolume(job, [job.ID, group, task, `/${path}`]).Source === source;
       if (pathsOf(words.slice(end)).some(isIt)) return true;
     }
   return false;

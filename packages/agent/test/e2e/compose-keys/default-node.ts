@@ -60,7 +60,10 @@ export async function checkWritableMounts(machine: ComposeMachine): Promise<void
     assert.equal(sh('writer', 'busybox base64 -w0 /etc/localtime'), readFileSync('/etc/localtime', 'base64'));
   sh('writer', 'echo live >>/data/rows && echo shared >/media/file');
   write({ 'data/conf': 'two\n', 'data/rows': 'tried\n', 'app.ini': 'two\n' });
-  await assert.rejects(compose('up'), /your changes to rows in \/data conflict.*previous release is serving|previous release is serving.*your changes to rows in \/data conflict/s);
+  await assert.rejects(
+    compose('up'),
+    /your changes to rows in \/data conflict.*previous release is serving|previous release is serving.*your changes to rows in \/data conflict/s,
+  );
   assert.equal(sh('writer', 'echo $(cat /data/conf /data/rows /app.ini)'), 'one local live one');
   write({ 'data/rows': 'local\n' });
   await compose('up');
@@ -94,7 +97,12 @@ export async function checkWritableMounts(machine: ComposeMachine): Promise<void
 export async function checkDeclaredMounts(machine: ComposeMachine): Promise<void> {
   const { write, define, compose, sh } = await deployer(machine, 'declared');
   const late = { type: 'bind', source: './late', target: '/late' };
-  define({ cms: { ...base, volumes: [{ type: 'bind', source: './site', target: '/site', 'x-serai-mount': 'files' }, late] } });
+  define({
+    cms: {
+      ...base,
+      volumes: [{ type: 'bind', source: './site', target: '/site', 'x-serai-mount': 'files' }, late],
+    },
+  });
   write({ 'site/page': 'one\n', 'site/count': '0\n' });
   await compose('up');
   sh('cms', 'echo 9 >/site/count; echo own >/late/own');

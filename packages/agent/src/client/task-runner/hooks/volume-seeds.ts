@@ -5,7 +5,7 @@ import { createHash } from 'node:crypto';
 import { rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { VolumeMount } from '@serai/api';
-import { AppError, KeyedSemaphore, SafeDir } from '#base';
+import { AppError, KeyedSemaphore, SafeDir, shellQuote } from '#base';
 import type { Mount } from '#drivers';
 import { composeCommand, isReleasingSeeds, mountModeKey, startedEmpty } from '#model';
 import { taskEnv } from '../../task/env-builder.ts';
@@ -48,7 +48,11 @@ function conflictError({ job, task }: TaskContext, outcome: Outcome, target: str
   const ways = [
     `To keep the service's files, undo yours, or add "${mountModeKey}: data" to the mount, in the long syntax`,
   ];
-  const copy = composeCommand(job, `cp FILE ${task.Name}:${target}${isFile ? '' : '/FILE'}`);
+  // A mounted file can be rewritten, but not replaced.
+  const words = isFile
+    ? `exec -T ${task.Name} sh -c ${shellQuote(`cat >${shellQuote(target)}`)} <FILE`
+    : `cp FILE ${task.Name}:${target}/FILE`;
+  const copy = composeCommand(job, words);
   if (!doubt) ways.push(`To replace them, first run "${copy}"`);
   else if (doubt !== 'size') ways.push(`If it holds no database, add "${mountModeKey}: files"`);
   return new AppError('conflict', [conflictText(outcome, target), ...ways].join('. '));
@@ -57,10 +61,13 @@ function conflictError({ job, task }: TaskContext, outcome: Outcome, target: str
 /** Reports the files that seeding has deleted, kept or left out. */
 function report({ emit }: TaskContext, outcome: Outcome, target: string): void {
   const { skipped, conflicts, deleted } = outcome;
-  const gone = (paths: readonly string[]): string => `${named(paths)} in ${target}, which your files no longer have`;
+  const gone = (paths: readonly string[]): string =>
+    `${named(paths)} in ${target}, which your files no longer have`;
   if (deleted.length > 0) emit(taskEvents.unseeded(`deleted ${gone(deleted)}`));
-  if (conflicts.length > 0) emit(taskEvents.unseeded(`${conflictText(outcome, target)}, so they are not applied`));
-  else if (skipped.length > 0) emit(taskEvents.unseeded(`kept ${gone(skipped)}, as it may be the service's data`));
+  if (conflicts.length > 0)
+    emit(taskEvents.unseeded(`${conflictText(outcome, target)}, so they are not applied`));
+  else if (skipped.length > 0)
+    emit(taskEvents.unseeded(`kept ${gone(skipped)}, as it may be the service's data`));
 }
 
 const taskKey = ({ alloc, task }: TaskContext): string => `${alloc.ID} ${task.Name}`;

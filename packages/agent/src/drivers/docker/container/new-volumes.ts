@@ -66,7 +66,8 @@ async function fillFromStage({ source: volume, hidesImage }: Mount, copy: CopyIm
     await chown(staged, uid, gid);
     await chmod(staged, mode);
     if (!(await isFilledBy(copy, staged))) return false;
-    for (const name of hidesImage ? await readdir(staged) : []) await rm(join(staged, name), { recursive: true });
+    for (const name of hidesImage ? await readdir(staged) : [])
+      await rm(join(staged, name), { recursive: true });
     await merge(staged, volume);
     return true;
   } catch (error) {

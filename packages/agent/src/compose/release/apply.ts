@@ -117,7 +117,8 @@ export async function checkAdmission(
 function explainDenial({ warn }: ComposeSession, { job, requirements }: ReleasePlan, error: unknown): void {
   if (!hasApiReason(error, 'privilege-denied')) return;
   if (requirements !== '') warn(requirements);
-  if (job.Type === 'service' && dockerVolumesOf(tasksOf(job)).length > 0)
+  const hasHostVolumes = job.Meta?.['compose_volumes'] === 'host';
+  if (job.Type === 'service' && !hasHostVolumes && dockerVolumesOf(tasksOf(job)).length > 0)
     warn('With -volumes=host, named volumes need no node setting, but start empty.');
 }
 

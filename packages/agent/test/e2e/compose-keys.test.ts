@@ -22,7 +22,7 @@ if (isInDockerBox(import.meta.filename)) {
   describe('on a default node', { concurrency: true }, () => {
     test('writable mounts keep their data and get changes, and projects share a named volume', () =>
       checkWritableMounts(machine));
-    test('a release names the files that it withholds, and its advice delivers them', () =>
+    test('a mount gets the files that its service has not written, also if it started empty', () =>
       checkDeclaredMounts(machine));
     test("a private image and build secrets work with the deployer's login alone", { skip }, () =>
       checkPrivateInputs(machine),

@@ -14,6 +14,7 @@ import { bindSourceOf, filesDirectory, filesSeedOf, isLocalDatabase, recordSourc
 import { attribute, block, type HclNode } from './hcl.ts';
 import { checkMayBecomeVolume, isLegacyCopy } from './legacy.ts';
 import { checkEnvFilesStay, mountIfPrivate, withheldFrom } from './private-files.ts';
+import type { ServiceContext } from './service-context.ts';
 import {
   isOwnerChosen,
   type Mounts,

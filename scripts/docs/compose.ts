@@ -11,7 +11,7 @@ function rowsOf(wanted: ComposeKeyRule['support']): string[][] {
     .filter(({ support }) => support === wanted)
     .map(({ paths, text, except = [] }) => [
       [...new Set(paths.map(shown))].join(', '),
-      except.length > 0 ? `${text} (no warning for ${except.map(shown).join(' or ')})` : text,
+      except.length > 0 ? `${text} (${wanted === 'rejected' ? 'except' : 'no warning for'} ${except.map(shown).join(' or ')})` : text,
     ]);
 }
 
@@ -21,6 +21,7 @@ export function composeSections(): Sections {
     public: [...new Set(publicKeys.map(shown))].join(', '),
     honored: table(['Key', 'In the job'], rowsOf('honored')),
     swarm: table(['Key', 'In the job'], rowsOf('swarm')),
+    rejected: table(['Key', 'Why, or what to do instead'], rowsOf('rejected')),
     warned: table(['Key', 'Warning'], rowsOf('warned')),
   };
 }

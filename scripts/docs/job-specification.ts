@@ -49,6 +49,7 @@ const guides: Readonly<Record<string, string>> = {
   network: 'networks.md',
   parameterized: 'jobs.md#parameterized-jobs',
   periodic: 'jobs.md#periodic-cron-jobs',
+  post_start: 'zero-downtime.md#run-a-command-after-a-start',
   pre_stop: 'zero-downtime.md#let-requests-finish',
   reschedule: 'jobs.md#restart-policy-and-reschedule-policy',
   resources: 'jobs.md#cpu-and-memory-resource-limits',

@@ -8,6 +8,8 @@ const attributes = {
   attach: 'serai.attach',
   /** Runs confined `raw_exec` tasks as their namespace's account. Only an agent that runs as root can. */
   confinedRawExec: 'driver.raw_exec.confines',
+  /** Runs `post_start` commands, several `pre_stop` commands, and those with settings of their own. */
+  taskCommands: 'serai.task_commands',
   /** Lets Docker tasks mount the host's time zone files. */
   timeZoneMounts: 'driver.docker.volumes.time_zone',
 } as const;

@@ -3,7 +3,7 @@
 // which release it. Must not know about flags or terminals.
 
 export { type ComposeProject, convertCompose } from './convert/convert.ts';
-export { type Finding, findingsOf, shownFindings } from './convert/findings.ts';
+export { checkNoErrors, type Finding, findingsOf, shownFindings } from './convert/findings.ts';
 export { type ComposeKeyRule, composeKeys, concealedKeys, publicKeys } from './convert/key-table.ts';
 export { convertPastedCompose } from './convert/pasted.ts';
 export { defaultCpuMhz } from './convert/service.ts';

@@ -291,7 +291,7 @@ export interface TaskExec extends TaskSetup {
   /** Allocates a terminal of this size. Undefined for pipes. */
   readonly terminal?: TerminalSize | undefined;
   /** For a container: the user and working directory, where they are not empty, instead of its own. */
-  readonly container?: { readonly user: string; readonly workDir: string };
+  readonly container?: { readonly user: string; readonly workDir: string; readonly isPrivileged?: boolean };
   readonly paths: Pick<TaskPaths, 'taskDir' | 'localDir'>;
 }
 

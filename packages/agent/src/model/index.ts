@@ -208,3 +208,4 @@ export * from './volume-refusal.ts';
 export * from './volume-state.ts';
 export * from './volume-use.ts';
 export * from './withdrawn-identities.ts';
+export * from './task-commands.ts';

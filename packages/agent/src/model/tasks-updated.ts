@@ -9,6 +9,7 @@ import { combinedMeta } from './meta.ts';
 import { isMiddlewareService } from './middleware-service.ts';
 import { pinnedReference } from './release/release.ts';
 import { updateSurge } from './rollout.ts';
+import { elevatedCommandsOf } from './task-commands.ts';
 import { vaultIdentityName } from './vault-identity.ts';
 
 /**
@@ -110,6 +111,9 @@ function taskReason(a: Task, b: Task): string | undefined {
     const isMap = maps.has(field);
     if (!equalObjects(a[field] ?? (isMap ? {} : null), b[field] ?? (isMap ? {} : null))) return field;
   }
+  if (!equalObjects(a.PostStart ?? [], b.PostStart ?? [])) return 'PostStart';
+  // A node checks their users when it starts the task.
+  if (!equalObjects(elevatedCommandsOf(a), elevatedCommandsOf(b))) return 'PreStop';
   if (!equalObjects(effectiveVault(a), effectiveVault(b))) return 'Vault';
   if (!equalObjects(withCluster(a.Consul), withCluster(b.Consul))) return 'Consul';
   if ((a.LogConfig?.Disabled ?? false) !== (b.LogConfig?.Disabled ?? false)) return 'LogConfig.Disabled';

@@ -6,6 +6,7 @@ import { isInDockerBox } from '../integration/docker/docker-box.ts';
 import {
   checkDeclaredMounts,
   checkFullNode,
+  checkHooks,
   checkPrivateInputs,
   checkWritableMounts,
 } from './compose-keys/default-node.ts';
@@ -24,6 +25,7 @@ if (isInDockerBox(import.meta.filename)) {
       checkWritableMounts(machine));
     test('a mount gets the files that its service has not written, also if it started empty', () =>
       checkDeclaredMounts(machine));
+    test('a hook runs with its own settings, and fails a release if it fails', () => checkHooks(machine));
     test("a private image and build secrets work with the deployer's login alone", { skip }, () =>
       checkPrivateInputs(machine),
     );

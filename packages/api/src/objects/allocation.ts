@@ -123,6 +123,8 @@ export const TaskState = struct('TaskState', {
   Healthcheck: opt(ServiceCheckState),
   /** Serai extension: when its latest series of crashes began, in Unix nanoseconds. A run of a minute ends a series. */
   CrashingSince: opt(int),
+  /** Serai extension: the number of its `post_start` commands that must still succeed before it can be healthy. */
+  PendingPostStarts: opt(int),
 });
 export interface TaskState extends Static<typeof TaskState> {}
 

@@ -529,8 +529,19 @@ export interface TaskVolumeBackup extends Static<typeof TaskVolumeBackup> {}
 export const TaskBackup = struct('Backup', { ...backupFields, ForVolumes: opt(list(TaskVolumeBackup)) });
 export interface TaskBackup extends Static<typeof TaskBackup> {}
 
-/** A task's `pre_stop` block: a command that runs inside the task before it gets its kill signal. */
-export const TaskPreStop = struct('PreStop', { Command: str, Args: list(str), Timeout: duration });
+/** A task's `post_start` or `pre_stop` block: a command that runs inside the task after its start, or before its kill signal. */
+export const TaskCommand = struct('TaskCommand', {
+  Command: str,
+  Args: list(str),
+  Timeout: duration,
+  /** Added to the task's environment. */
+  Env: opt(map(str)),
+  /** Only for Docker tasks, like `WorkDir` and `Privileged`. */
+  User: opt(str),
+  WorkDir: opt(str),
+  Privileged: opt(bool),
+});
+export interface TaskCommand extends Static<typeof TaskCommand> {}
 /** A task's `healthcheck` block: the timing of its container's health check. 0 means the image's value, or Docker's default. */
 export const TaskHealthcheck = struct('Healthcheck', {
   Interval: duration,
@@ -599,7 +610,10 @@ export const Task = struct('Task', {
   Actions: opt(list(TaskAction)),
   Schedule: opt(ptr(TaskSchedule)),
   Secrets: opt(list(TaskSecret)),
-  PreStop: opt(ptr(TaskPreStop)),
+  PostStart: opt(list(TaskCommand)),
+  PreStop: opt(ptr(TaskCommand)),
+  /** The `pre_stop` blocks after the first. */
+  LaterPreStops: opt(list(TaskCommand)),
   WaitForHealthy: opt(list(str)),
   Backup: opt(ptr(TaskBackup)),
   Healthcheck: opt(ptr(TaskHealthcheck)),

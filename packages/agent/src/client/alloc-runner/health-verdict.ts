@@ -85,7 +85,7 @@ export function healthVerdict({ policy, tasks, checks, nowMs, beganMs }: HealthI
     const reason = `Task did not complete by healthy_deadline of ${formatDuration(policy.deadlineNs)}`;
     return nowMs >= deadlineMs ? { kind: 'unhealthy', reason } : { kind: 'unknown', againAtMs: deadlineMs };
   }
-  const up = lasting.every(({ state, isAlive }) => state.State === 'running' && isAlive !== false);
+  const up = lasting.every(({ state, isAlive }) => state.State === 'running' && isAlive !== false && !state.PendingPostStarts);
   const passing = checks.every(({ healthySinceMs }) => healthySinceMs !== undefined);
   const sinceMs = [
     ...lasting.map(({ state }) => Date.parse(state.StartedAt)),
@@ -98,6 +98,8 @@ export function healthVerdict({ policy, tasks, checks, nowMs, beganMs }: HealthI
   if (failure && nowMs >= failure.atMs) return { kind: 'unhealthy', reason: failure.reason };
   if (nowMs < deadlineMs)
     return { kind: 'unknown', againAtMs: Math.min(healthyAtMs, deadlineMs, failure?.atMs ?? Infinity) };
+  const hooked = lasting.find(({ state }) => state.State === 'running' && state.PendingPostStarts);
+  if (hooked) return { kind: 'unhealthy', reason: `post_start of ${hooked.name} did not finish in time` };
   const late = checks.find((check) => check.container && check.healthySinceMs === undefined)?.container;
   const crashes =
     late &&

@@ -2,7 +2,7 @@
 // Starts a task's process through its hooks and driver, or reattaches to it after an agent restart. Hooks keep running
 // alongside it.
 
-import type { Allocation } from '@serai/api';
+import type { Allocation, TaskCommand } from '@serai/api';
 import { AppError, type Logger } from '#base';
 import { emptyTaskSetup, type StartContext, type TaskDriver, type TaskSetup } from '#drivers';
 import { retryWhileDaemonIsDown } from '../task/daemon-wait.ts';
@@ -14,7 +14,7 @@ import { Attachment } from './attachment.ts';
 import { addedValues, HookRunner, ownEnv, setupFromJob } from './hook-runner.ts';
 import { stopParameters } from './kill-options.ts';
 import { startRequest } from './start-request.ts';
-import type { TaskProcess } from './task-process.ts';
+import type { ExecCommand, TaskProcess } from './task-process.ts';
 import type { TaskRequests } from './task-requests.ts';
 import { findDriver, type TaskRunnerDependencies, taskDefinition } from './task-runner-options.ts';
 import type { TaskStateMachine } from './task-state.ts';
@@ -127,10 +127,17 @@ export class TaskLaunch {
     }
   }
 
-  /** Replaces the task's and the node's variables in a command for the running process, as in the task's own `args`. */
-  interpolate(command: readonly string[]): readonly string[] {
+  /** Returns how to run a `post_start` or `pre_stop` command. Variables are replaced as in the task's own `args`. */
+  execOf({ Command, Args, Env, User = '', WorkDir = '', Privileged = false }: TaskCommand): ExecCommand {
     const { process, node, region } = this.#deps;
-    return taskEnv(process.setup?.env ?? {}, { node: node(), region }).replaceConfig(command);
+    const { replaceConfig } = taskEnv(process.setup?.env ?? {}, { node: node(), region });
+    return {
+      command: replaceConfig([Command, ...(Args ?? [])]),
+      addedEnv: replaceConfig(Env ?? {}),
+      ...((User || WorkDir || Privileged) && {
+        container: { user: User, workDir: WorkDir, isPrivileged: Privileged },
+      }),
+    };
   }
 
   /** Returns the task's driver if it is usable and can download ahead of a start. */

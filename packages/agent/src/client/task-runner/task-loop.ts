@@ -19,6 +19,7 @@ import {
 import { taskEvents } from '../task/task-events.ts';
 import type { TaskRun } from '../task/task-hook.ts';
 import { isRecoverable } from './hook-runner.ts';
+import type { PostStart } from './task-commands.ts';
 import type { TaskLaunch } from './task-launch.ts';
 import type { TaskProcess } from './task-process.ts';
 import type { TaskRequests } from './task-requests.ts';
@@ -37,6 +38,7 @@ export interface TaskLoopDependencies {
   readonly machine: TaskStateMachine;
   readonly process: TaskProcess;
   readonly launch: TaskLaunch;
+  readonly postStart: PostStart;
   readonly stop: TaskStop;
   readonly requests: TaskRequests;
   readonly confirmed: (signal: AbortSignal) => Promise<void>;
@@ -129,7 +131,7 @@ export class TaskLoop {
           machine.publish(taskEvents.driver(`Waiting to reattach to the task: ${message}`)),
       });
       machine.run({ event: undefined });
-      this.#startRunningHooks({ recovered: true });
+      this.#startRunningHooks('recovered');
       await machine.changed({ urgent: true });
       // A kill may have been requested during the recovery.
       if (requests.kill) stop.begin();
@@ -155,9 +157,10 @@ export class TaskLoop {
     } catch (error) {
       return await this.#startFailed(error);
     }
+    const start = machine.hasStarted ? 'again' : 'first';
     machine.run({ event: taskEvents.started() });
     requests.restart = undefined;
-    this.#startRunningHooks({ recovered: false });
+    this.#startRunningHooks(start);
     metrics.incr('nomad.client.allocs.running', 1, this.#labels);
     await machine.changed({ urgent: true });
     // A kill or a restart may have been requested while the driver was starting the task.
@@ -184,10 +187,12 @@ export class TaskLoop {
     return { kind: 'failed', recoverable: isRecoverable(failure) };
   }
 
-  #startRunningHooks({ recovered }: { readonly recovered: boolean }): void {
-    const { requests, launch, control, machine } = this.#deps;
+  #startRunningHooks(start: Parameters<PostStart['run']>[0]): void {
+    const { requests, launch, postStart, control, machine, log } = this.#deps;
     const startedMs = Date.parse(machine.state.StartedAt);
+    const recovered = start === 'recovered';
     if (!requests.detached) launch.startRunningHooks({ recovered, startedMs, process: control });
+    postStart.run(start).catch((error: unknown) => log.error('running post_start failed', { error }));
   }
 
   /** Handles the exit of the process. Returns true if the task restarts. */
@@ -195,6 +200,7 @@ export class TaskLoop {
     const { machine, process, launch, stop, metrics, requests } = this.#deps;
     process.markEnded();
     launch.processEnded();
+    this.#deps.postStart.processEnded();
     await stop.settle();
     if (exit.logError !== undefined)
       machine.publish(

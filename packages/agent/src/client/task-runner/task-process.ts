@@ -26,6 +26,8 @@ import { interpolateValue } from '../task/interpolate.ts';
 export type ExecCommand = Pick<TaskExec, 'command' | 'terminal' | 'container'> & {
   /** Replaces `${NAME}` in the command from the running task's environment, which includes that of its templates. */
   readonly interpolates?: boolean;
+  /** Variables that override the task's. */
+  readonly addedEnv?: TaskSetup['env'];
 };
 
 /** A copy of a task's process, whose commands get the task's environment. */
@@ -169,12 +171,15 @@ export class TaskProcess {
     // Never fall back to the agent's user.
     if (!setup)
       throw new AppError('unavailable', 'the user and environment of the task are unknown; restart it first');
-    const { interpolates, ...exec } = options;
+    const { interpolates, addedEnv = {}, ...exec } = options;
     const { env } = setup;
     const command = interpolates
       ? interpolateValue(exec.command, (name) => (Object.hasOwn(env, name) ? env[name] : undefined))
       : exec.command;
-    return { ...setup, ...exec, command, paths };
+    // A container's launcher would restore the task's own values.
+    const overrides = Object.keys(addedEnv).some((name) => Object.hasOwn(env, name));
+    const variables = { env: { ...env, ...addedEnv }, ...(overrides && { secretNames: [] }) };
+    return { ...setup, ...exec, ...variables, command, paths };
   }
 
   async stats(): Promise<TaskResourceUsage | undefined> {

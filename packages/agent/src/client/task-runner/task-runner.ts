@@ -2,7 +2,7 @@
 // The interface through which an allocation and users observe and control one task. Its loop (task-loop.ts) owns the
 // task: a call here only records a request and wakes the loop, or stops the process.
 
-import type { Allocation, ServiceCheckState, TaskResourceUsage, TaskState } from '@serai/api';
+import type { Allocation, ServiceCheckState, TaskCommand, TaskResourceUsage, TaskState } from '@serai/api';
 import { AppError, Notifier, SafeDir, shellQuote } from '#base';
 import type {
   DiskFootprint,
@@ -16,6 +16,7 @@ import type { TaskRecord } from '../store/alloc-record.ts';
 import { Redactor } from '../task/redactor.ts';
 import { type TaskEventDraft, taskEvents } from '../task/task-events.ts';
 import { type KeptServices, phaseOf, type RestartRequest, type TaskView } from '../task/task-view.ts';
+import { PostStart } from './task-commands.ts';
 import { TaskLaunch } from './task-launch.ts';
 import { TaskLoop } from './task-loop.ts';
 import { type ExecCommand, noNetworksReason, type ScratchProcess, TaskProcess } from './task-process.ts';
@@ -87,12 +88,16 @@ export class TaskRunner {
       requests: this.#requests,
     };
     this.#launch = new TaskLaunch(shared);
-    this.#stop = new TaskStop({
+    const exec = (command: TaskCommand): Promise<ExecSession> => this.exec(this.#launch.execOf(command));
+    this.#stop = new TaskStop({ ...shared, exec });
+    const postStart = new PostStart({
       ...shared,
-      exec: (command) => this.exec({ command: this.#launch.interpolate(command) }),
+      exec,
+      saveOutput: (output) => this.saveOutput('post_start', output),
+      fail: (reason) => this.fail(reason),
     });
     this.#loop = new TaskLoop(
-      { ...shared, launch: this.#launch, stop: this.#stop, control: this },
+      { ...shared, launch: this.#launch, postStart, stop: this.#stop, control: this },
       record?.restarts,
     );
     // It has run before, so the lifecycle order was already satisfied.

@@ -84,6 +84,11 @@ export class TaskStateMachine {
     this.#state = Healthcheck ? { ...state, Healthcheck } : state;
   }
 
+  setPendingPostStarts(count: number): void {
+    const { PendingPostStarts: _, ...state } = this.#state;
+    this.#state = count > 0 ? { ...state, PendingPostStarts: count } : state;
+  }
+
   newRound(): void {
     this.#startedInRound = false;
   }

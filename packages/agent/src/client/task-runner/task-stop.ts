@@ -1,39 +1,23 @@
 // SPDX-License-Identifier: MPL-2.0
-// Stops a task's process, whoever asks: drains it, runs its `pre_stop` command, then has the driver signal it. The task's
+// Stops a task's process, whoever asks: drains it, runs its `pre_stop` commands, then has the driver signal it. The task's
 // loop observes the exit.
 
-import { type Allocation, formatDuration, type Task, type TaskState } from '@serai/api';
-import { AppError, backoffMs, type Clock, type Logger } from '#base';
-import type { ExecSession } from '#drivers';
-import { isAllocRestarting } from '#model';
-import { scriptResult } from '../checks/script-session.ts';
+import type { TaskCommand, TaskState } from '@serai/api';
+import { AppError, backoffMs, type Logger } from '#base';
+import { isAllocRestarting, preStopsOf } from '#model';
 import type { DrainRequest } from '../task/drain.ts';
 import { taskEvents } from '../task/task-events.ts';
 import { longestStopMs, stopParameters } from './kill-options.ts';
-import type { TaskProcess } from './task-process.ts';
-import type { TaskRequests } from './task-requests.ts';
+import { type CommandDependencies, runTaskCommand } from './task-commands.ts';
 import { taskDefinition } from './task-runner-options.ts';
-import type { TaskStateMachine } from './task-state.ts';
 
-/** The exit code of a command that got SIGKILL. */
-const killedExitCode = 137;
-/** How long a driver may take to report that a task has exited, in milliseconds. */
-const exitReportMs = 2_000;
 const retryBackoff = { minMs: 1_000, maxMs: 30_000 };
 
 /** The process, state and kill timeout limit that a task runner needs to stop a task. */
-export interface TaskStopDependencies {
-  readonly taskName: string;
+export interface TaskStopDependencies extends CommandDependencies {
   readonly maxKillTimeoutMs: number;
-  readonly process: TaskProcess;
-  readonly clock: Clock;
   readonly log: Logger;
-  readonly alloc: () => Allocation;
   readonly drain: (request: DrainRequest) => Promise<void>;
-  /** Interpolates a command, and runs it inside the task. */
-  readonly exec: (command: readonly string[]) => Promise<ExecSession>;
-  readonly machine: TaskStateMachine;
-  readonly requests: TaskRequests;
 }
 
 /** Whether the current process's `pre_stop` command was started already, by an agent that has since restarted. */
@@ -100,8 +84,8 @@ export class TaskStop {
       signal: AbortSignal.any([requests.detachSignal, hurry]),
       emit: (event) => machine.publish(event),
     });
-    if (task?.PreStop && !requests.detached && process.attached)
-      await this.#preStop(task.PreStop, requests.kill !== undefined || isAllocRestarting(alloc()));
+    if (task && !hasBegunPreStop(machine.state))
+      await this.#preStop(preStopsOf(task), requests.kill !== undefined || isAllocRestarting(alloc()));
     if (requests.detached || !process.attached) return;
     const longestMs = Math.min(maxKillTimeoutMs, longestStopMs(alloc(), task, machine.state));
     const parameters = stopParameters(task, longestMs);
@@ -128,42 +112,19 @@ export class TaskStop {
   }
 
   /**
-   * Runs the `pre_stop` command. A failure does not prevent the stop. The output is discarded, since it may contain secrets.
-   * @param isResumable whether a restarted agent would continue this stop, and must then not repeat the command
+   * Runs the `pre_stop` commands until one fails, which does not prevent the stop. Their output is discarded, since it may
+   * contain secrets.
+   * @param isResumable whether a restarted agent would continue this stop, and must then not repeat the commands
    */
-  async #preStop(
-    { Command, Args, Timeout }: NonNullable<Task['PreStop']>,
-    isResumable: boolean,
-  ): Promise<void> {
-    const { clock, machine, requests, exec, maxKillTimeoutMs } = this.#deps;
-    if (hasBegunPreStop(machine.state)) return;
-    machine.add(taskEvents.runningPreStop(Command, isResumable));
-    await machine.changed({ urgent: true });
-    const timeoutMs = Math.min(Timeout / 1e6, maxKillTimeoutMs);
-    const late = new AbortController();
-    const timer = clock.after(timeoutMs, () => late.abort());
-    const fail = (problem: string): void =>
-      machine.publish(taskEvents.hookFailed('pre_stop', `command ${JSON.stringify(Command)} ${problem}`));
-    try {
-      const session = await exec([Command, ...(Args ?? [])]);
-      const { exitCode } = await scriptResult(session, AbortSignal.any([late.signal, requests.detachSignal]));
-      // A command that ends its task is killed with the task's container.
-      const hasEndedTask = exitCode === killedExitCode && (await this.#exitsSoon());
-      if (exitCode !== 0 && !hasEndedTask) fail(`exited with code ${exitCode}`);
-    } catch (error) {
-      const limit = Timeout / 1e6 > maxKillTimeoutMs ? ", the client's max_kill_timeout" : '';
-      if (late.signal.aborted) fail(`timed out after ${formatDuration(timeoutMs * 1e6)}${limit}`);
-      else if (!requests.detached) fail(`could not be run: ${AppError.from(error).message}`);
-    } finally {
-      timer.cancel();
+  async #preStop(commands: readonly TaskCommand[], isResumable: boolean): Promise<void> {
+    const { machine, process, requests, maxKillTimeoutMs } = this.#deps;
+    for (const command of commands) {
+      if (requests.detached || !process.attached) return;
+      machine.add(taskEvents.runningPreStop(command.Command, isResumable));
+      await machine.changed({ urgent: true });
+      const outcome = await runTaskCommand(command, this.#deps, { signal: requests.detachSignal, maxKillTimeoutMs });
+      if (outcome.kind === 'failed') machine.publish(taskEvents.hookFailed('pre_stop', outcome.problem));
+      if (outcome.kind !== 'done') return;
     }
-  }
-
-  async #exitsSoon(): Promise<boolean> {
-    const late = new AbortController();
-    const timer = this.#deps.clock.after(exitReportMs, () => late.abort());
-    const result = await this.#deps.process.wait(late.signal);
-    timer.cancel();
-    return result !== undefined;
   }
 }

@@ -270,7 +270,7 @@ services:
     [RestartPolicy?.Attempts, Resources?.Devices?.[0]?.Count, Config?.['pids_limit']],
     [4, 2, 50],
   );
-  assert.match(notes, /"node.role == manager" is left out/);
+  assert.match(notes, /"node.role == manager" is not supported: .*"x-serai-ignore: \[node.role\]"/);
   assert.equal(convert('services: { a: { image: a, deploy: { mode: global } } }').parsed.Type, 'system');
   assert.equal(
     convert('services: { a: { image: a, deploy: { mode: replicated-job } } }').parsed.TaskGroups?.[0]?.Run,

@@ -6,6 +6,7 @@ import { AppError } from '#base';
 import { composeHealthyNs, composeStartNs, handoverModes } from '#model';
 import { mappingOf, scalarString, stringList, type YamlMapping } from '../read/values.ts';
 import { attribute, block, type HclNode } from './hcl.ts';
+import { rejection } from './key-warnings.ts';
 import type { ComposeService, ProjectContext } from './service-context.ts';
 
 /** How long a service that others wait for may take to complete. */
@@ -17,36 +18,36 @@ const nodeAttributes: ReadonlyMap<string, string> = new Map([
   ['node.platform.arch', 'attr.cpu.arch'],
 ]);
 
-/** Returns the job type for the `deploy.mode` of Compose services. A job has one type, so mixed modes are reported. */
+/** Returns the job type for the `deploy.mode` of Compose services. A job has one type, so mixed modes are rejected. */
 export function composeJobType(
   services: readonly ComposeService[],
-  remarks: string[],
+  { file, findings }: Pick<ProjectContext, 'file' | 'findings'>,
 ): ProjectContext['type'] {
   const modes = services.map(
     ({ section }) => scalarString(mappingOf(section['deploy'])['mode']) ?? 'replicated',
   );
   if (modes.every((mode) => mode === 'global')) return 'system';
   if (modes.every((mode) => mode === 'global-job')) return 'sysbatch';
-  for (const [at, mode] of modes.entries())
-    if (!mode.startsWith('replicated'))
-      remarks.push(
-        `${services[at]?.name}: "deploy.mode" ${mode} is left out, since a job has one type: move the service to a Compose file of its own`,
-      );
+  for (const [at, { name }] of services.entries())
+    if (!modes[at]?.startsWith('replicated')) {
+      const problem = `"deploy.mode" ${modes[at]} is not supported beside other modes, since a job has one type: move the service to a Compose file of its own`;
+      findings.push(rejection({ file, serviceName: name }, 'deploy.mode', problem));
+    }
   return 'service';
 }
 
 /** Returns the constraints and spreads for a Compose service's `deploy.placement`. */
-export function groupPlacement(service: YamlMapping, remark: (text: string) => void): HclNode[] {
+export function groupPlacement({ name: serviceName, section }: ComposeService, { file, findings }: ProjectContext, remark: (text: string) => void): HclNode[] {
   const { constraints, preferences, max_replicas_per_node } = mappingOf(
-    mappingOf(service['deploy'])['placement'],
+    mappingOf(section['deploy'])['placement'],
   );
   const attributeOf = (name: string, text: string): readonly HclNode[] => {
     const label = /^(?:node|engine)\.labels\.([\w.-]+)$/.exec(name)?.[1];
     const found = label === undefined ? nodeAttributes.get(name) : `meta.${label}`;
     if (label !== undefined)
       remark(`${name} is the node's metadata ${label}: set it with "serai node meta apply"`);
-    if (found === undefined)
-      remark(`the placement rule "${text}" is left out: use node.labels or node.hostname`);
+    const problem = `the placement rule "${text}" is not supported: compare node.labels.NAME, node.hostname or node.platform with == or !=`;
+    if (found === undefined) findings.push(rejection({ file, serviceName }, name || 'placement', problem));
     return attribute('attribute', found && `\${${found}}`);
   };
   const required = stringList(constraints).flatMap((text) => {

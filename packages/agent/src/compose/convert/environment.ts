@@ -76,6 +76,12 @@ export class ServiceEnvironment {
     );
   }
 
+  /** Returns a reference to a variable with this value, even if the files write it literally. `textIn` finds it in a service. */
+  concealAlways(value: string, textIn: (section: YamlMapping) => string | undefined): string {
+    const use = this.#context.marks.resolve(textIn(this.#marked) ?? '');
+    return value === '' ? '' : this.#referenceTo(value, use.value === value ? use : undefined);
+  }
+
   #forJob(word: string, use: Resolved | undefined, setting: { earlier: unknown; escapes: boolean }): string {
     const plain = setting.escapes
       ? word.replaceAll('${', () => '$${')

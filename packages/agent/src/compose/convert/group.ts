@@ -65,7 +65,7 @@ export function groupBlock(owner: ComposeService, context: ProjectContext): HclN
     [
       ...body,
       ...(schedule ? [scheduleBlock(schedule)] : []),
-      ...inService(name, () => groupPlacement(owner.section, remark)),
+      ...inService(name, () => groupPlacement(owner, context, remark)),
       ...[...data.volumes].map(volumeBlock),
       network.block,
       ...converted.flatMap(({ routes }) => routes),

@@ -1,18 +1,23 @@
 // SPDX-License-Identifier: MPL-2.0
-// What becomes of each key of the Compose specification. The warnings, the reference and the conformance tests follow it.
+// What becomes of each key of the Compose specification. Messages, the reference and the conformance tests follow it.
+
+import { mappingOf, sizeInBytes, stringMap, type YamlMapping } from '../read/values.ts';
 
 /** What becomes of some keys. In their paths, `*` is any name and `[]` an item of a list. */
 export interface ComposeKeyRule {
   readonly paths: readonly string[];
   /**
    * An `honored` key is compared with Docker Compose. A `swarm` key, which Compose ignores, has its effect in a cluster.
-   * A `warned` key stands for everything below it.
+   * A `rejected` key would change how a service behaves, and a `warned` one would not, or has its effect within limits.
+   * Both stand for everything below them.
    */
-  readonly support: 'honored' | 'swarm' | 'warned';
-  /** The warning, which follows the key's name, or else a description for the reference. */
+  readonly support: 'honored' | 'swarm' | 'rejected' | 'warned';
+  /** The warning that follows the key's name, the cause and fix of its rejection, or else a description for the reference. */
   readonly text: string;
-  /** The values of a warned key that ask for what Serai does anyway. */
+  /** The values of a rejected or warned key that ask for what Serai does anyway. */
   readonly except?: readonly string[];
+  /** Whether the service behaves the same without this value of a rejected key. */
+  readonly isHarmless?: (value: unknown, service: YamlMapping) => boolean;
 }
 
 /** Expands `a b.{c,d}` to `a`, `b.c` and `b.d`. */
@@ -36,6 +41,19 @@ const warned = (paths: readonly string[], text: string, ...except: string[]): Co
   except,
 });
 
+const rejected = (...rule: Parameters<typeof warned>): ComposeKeyRule => ({ ...warned(...rule), support: 'rejected' });
+
+/** Whether a `memswap_limit` allows no swap, or has no limit on memory to add to. */
+function allowsNoSwap(value: unknown, { mem_limit, deploy }: YamlMapping): boolean {
+  const limit = mappingOf(mappingOf(mappingOf(deploy)['resources'])['limits'])['memory'] ?? mem_limit;
+  const limitBytes = sizeInBytes(limit, '"mem_limit"');
+  return !limitBytes || sizeInBytes(value, '"memswap_limit"') === limitBytes;
+}
+
+/** The options of a network that don't change who reaches whom, or that have their effect. */
+const harmlessNetworkOption =
+  /^com\.docker\.network\.(driver\.mtu=|bridge\.(name=|host_binding_ipv4=|enable_(icc|ip_masquerade)=true))/;
+
 /** The keys of `build` that are passed to Docker's tools, besides `context`, `dockerfile`, `args` and `target`. */
 export const passedBuildKeys: readonly string[] = top(
   'dockerfile_inline secrets ssh additional_contexts cache_from cache_to no_cache no_cache_filter pull labels network extra_hosts shm_size ulimits',
@@ -44,6 +62,7 @@ export const passedBuildKeys: readonly string[] = top(
 /** The keys whose interpolated values go into the job's encrypted variable. */
 export const concealedKeys: readonly string[] = [
   ...service('environment command entrypoint healthcheck.test labels deploy.labels logging.options'),
+  ...service('post_start.{command,environment} pre_stop.{command,environment}'),
   ...top('configs.*.content volumes.*.x-serai-backup.{dump_command,restore_command}'),
 ];
 
@@ -63,11 +82,13 @@ export const publicKeys: readonly string[] = [
   ...service(
     'mem_limit mem_reservation cpus cpuset gpus pids_limit shm_size ulimits oom_score_adj storage_opt',
   ),
+  ...service('cpu_shares cpu_quota cpu_period'),
+  ...service('post_start.{user,privileged,working_dir} pre_stop.{user,privileged,working_dir}'),
   ...service('healthcheck.{disable,interval,timeout,retries,start_period,start_interval}'),
   ...service('deploy.{mode,replicas,resources,placement,update_config,restart_policy}'),
 ];
 
-/** The keys of the Compose specification. One that is missing here is left out with a warning. */
+/** The keys of the Compose specification. One that is missing here is rejected. */
 export const composeKeys: readonly ComposeKeyRule[] = [
   honored([
     ...top('name include.[].{path,env_file,project_directory}'),
@@ -135,8 +156,12 @@ export const composeKeys: readonly ComposeKeyRule[] = [
     'A service that is not restarted runs again when it changes, or after `compose down`',
   ),
   honored(
-    service('depends_on.*.condition'),
+    service('depends_on.*.{condition,restart}'),
     'The order of a release. A service that must complete has an hour',
+  ),
+  honored(
+    ['post_start', 'pre_stop'].flatMap((key) => service(`${key}.[].{command,user,privileged,working_dir,environment}`)),
+    'See [hooks](#hooks)',
   ),
   honored(
     service('healthcheck.{test,disable,interval,timeout,retries,start_period,start_interval}'),
@@ -147,6 +172,11 @@ export const composeKeys: readonly ComposeKeyRule[] = [
       'mem_limit mem_reservation cpus pids_limit deploy.resources.limits.{cpus,memory,pids} deploy.resources.reservations.memory',
     ),
     'A service reserves 100 MHz and 128 MB unless it has a reservation. Without memory oversubscription, and in an imported job, it reserves its limit, by default 512 MB',
+  ),
+  honored(service('cpu_quota cpu_period'), 'As in Compose. With `cpus`, the lower limit applies'),
+  honored(
+    service('cpu_shares'),
+    "A container's weight is the CPU that it reserves, so 1,024 shares reserve 100 MHz. A larger reservation takes precedence",
   ),
   honored(
     [...top('version'), ...service('expose attach ports.[].{name,app_protocol} volumes.[].consistency')],
@@ -170,76 +200,67 @@ export const composeKeys: readonly ComposeKeyRule[] = [
     'Store its item yourself, with `var put -out=none` or `var patch -out=none`',
   ),
 
-  warned(service('develop'), 'is left out: it is for "docker compose watch"'),
-  warned(
-    service('pre_start post_start pre_stop'),
-    'is left out: run the command in the entrypoint, or in a service of its own',
+  rejected(service('pre_start'), 'run the command in a service of its own, and wait for it with "condition: service_completed_successfully"'),
+  rejected(service('models provider'), "nodes don't run Docker's plugins, so run it as a service"),
+  rejected(service('use_api_socket'), "mount Docker's socket instead", 'false'),
+  rejected(service('cpu_rt_period cpu_rt_runtime'), 'tasks get no real-time scheduling, so use "cpuset" or "cpu_shares"', '0'),
+  {
+    ...rejected(service('memswap_limit'), 'a service with a memory limit does not swap, so set both limits to the same size', '0'),
+    isHarmless: allowsNoSwap,
+  },
+  rejected(service('blkio_config cgroup_parent oom_kill_disable'), 'the node manages the cgroup, so limit the service with "mem_limit" and "cpus"', 'false'),
+  rejected(service('device_cgroup_rules'), 'name each device in "devices"'),
+  rejected(service('deploy.resources.reservations.generic_resources'), 'use "gpus", or a placement rule with node.labels'),
+  rejected(service('build.{privileged,entitlements}'), 'build the image yourself, and name it in "image"', 'false'),
+  rejected(service('volumes.[].image'), "copy the files into the service's image"),
+  rejected(service('volumes.[].bind.recursive'), 'a bind mount includes the mounts below it, so mount a narrower path', 'enabled'),
+  rejected(service('domainname'), 'write the full name in "hostname"'),
+  rejected(
+    [
+      ...service('mac_address networks.*.{ipv4_address,ipv6_address,link_local_ips,mac_address}'),
+      ...top('networks.*.ipam.{config,options}'),
+    ],
+    'the cluster assigns addresses, so use the names of services',
   ),
-  warned([...top('models'), ...service('models provider')], "is left out: nodes don't run Docker's plugins"),
-  warned(service('use_api_socket'), "is left out: mount Docker's socket instead", 'false'),
-  warned(
-    service('credential_spec isolation cpu_count cpu_percent build.isolation'),
-    'is left out: it is for Windows',
-    'default',
-  ),
-  warned(
-    service('cpu_shares cpu_quota cpu_period cpu_rt_period cpu_rt_runtime'),
-    'is left out: use "cpus" or "deploy.resources"',
-  ),
-  warned(service('mem_swappiness memswap_limit'), 'is left out: a service with a memory limit does not swap'),
-  warned(
-    service('blkio_config cgroup_parent device_cgroup_rules oom_kill_disable'),
-    'is left out: the node manages the cgroup',
-    'false',
-  ),
+  rejected(top('networks.*.ipam.driver'), 'the cluster assigns addresses', 'default'),
+  rejected(service('networks.*.{interface_name,driver_opts}'), 'a service has one interface for all networks, which "sysctls" can configure'),
+  rejected(service('external_links'), 'share a network with the other project, and use its names'),
+  rejected(top('networks.*.driver'), 'services use the cluster network, so publish "ports" or use "network_mode: host"', 'bridge', 'overlay'),
+  {
+    ...rejected(top('networks.*.driver_opts'), "services use the cluster network, so only host_binding_ipv4 applies, and a bridge's name and MTU are ignored"),
+    isHarmless: (options) => Object.entries(stringMap(options)).every((option) => harmlessNetworkOption.test(option.join('='))),
+  },
+  rejected(top('networks.*.enable_ipv4'), 'the cluster network uses IPv4', 'true'),
+  rejected(top('networks.*.enable_ipv6'), 'the cluster network uses IPv4, so use "network_mode: host" for IPv6', 'false'),
+  rejected(top('secrets.*.{driver,driver_opts,template_driver} configs.*.template_driver'), 'give the final content in a "file" or an "environment" variable'),
+
   warned(service('storage_opt'), "works only if the node's storage driver supports it"),
   warned(
     service('gpus deploy.resources.reservations.devices'),
     'only reserves a number of NVIDIA GPUs, which the scheduler chooses',
   ),
+  warned(service('volumes_from'), 'shares only named volumes and paths'),
+  warned(service('volumes.[].volume.nocopy'), 'applies only to Docker volumes', 'false'),
+  warned(service('volumes.[].volume.subpath'), 'makes that directory a volume of its own'),
+  warned(top('volumes.*.labels'), 'applies only to Docker volumes'),
+  warned(service('develop'), 'is left out: it is for "docker compose watch"'),
+  warned(
+    service('credential_spec isolation cpu_count cpu_percent build.isolation'),
+    'is left out: it is for Windows',
+    'default',
+  ),
+  warned(service('mem_swappiness'), 'is left out: a service with a memory limit does not swap'),
   warned(service('pull_refresh_after'), 'is left out: pass -pull'),
   warned(
     service('build.{tags,platforms,provenance,sbom}'),
     "is left out: only the image for the nodes' platform is built and stored",
     'false',
   ),
-  warned(
-    service('build.{privileged,entitlements}'),
-    'is left out: build the image yourself, and name it in "image"',
-    'false',
-  ),
   warned(service('build.secrets.[].{uid,gid,mode}'), 'is left out: set it in the Dockerfile'),
-  warned(
-    service('depends_on.*.restart'),
-    'is left out: a service keeps running when another is replaced',
-    'false',
-  ),
   warned(service('depends_on.*.required'), 'is left out: a service that is selected must start', 'true'),
-  warned(service('volumes_from'), 'shares only named volumes and paths'),
-  warned(service('volumes.[].volume.nocopy'), 'applies only to Docker volumes', 'false'),
-  warned(service('volumes.[].volume.subpath'), 'makes that directory a volume of its own'),
-  warned(top('volumes.*.labels'), 'applies only to Docker volumes'),
-  warned(
-    [
-      ...service('mac_address networks.*.{ipv4_address,ipv6_address,link_local_ips,mac_address}'),
-      ...top('networks.*.ipam'),
-    ],
-    'is left out: the cluster assigns addresses, so use names',
-  ),
-  warned(
-    service('networks.*.{interface_name,driver_opts,priority,gw_priority}'),
-    'is left out: a service has one interface for all networks',
-  ),
-  warned(service('external_links'), 'is left out: share a network with the other project'),
+  warned(service('networks.*.{priority,gw_priority}'), 'is left out: a service has one interface for all networks'),
   warned(service('ports.[].mode'), "is left out: a port is published on its service's node", 'host'),
-  warned(top('networks.*.driver'), 'is left out: services use the cluster network', 'bridge', 'overlay'),
-  warned(top('networks.*.driver_opts'), 'is left out, except for host_binding_ipv4'),
-  warned(top('networks.*.enable_ipv4'), 'is left out: services use the cluster network', 'true'),
-  warned(
-    top('networks.*.{enable_ipv6,attachable}'),
-    'is left out: services use the cluster network',
-    'false',
-  ),
+  warned(top('networks.*.attachable'), 'is left out: services use the cluster network', 'false'),
   warned(
     top('secrets.*.{name,external.name} configs.*.{name,external.name}'),
     'is left out: its item is named after its key in the file',
@@ -247,17 +268,15 @@ export const composeKeys: readonly ComposeKeyRule[] = [
   warned(
     [
       ...service(
-        'annotations domainname deploy.{endpoint_mode,rollback_config,update_config.max_failure_ratio,restart_policy.window,resources.reservations.generic_resources} volumes.[].{bind.recursive,volume.labels,image}',
+        'annotations deploy.{endpoint_mode,rollback_config,update_config.max_failure_ratio,restart_policy.window} volumes.[].volume.labels',
       ),
-      ...top(
-        'networks.*.labels secrets.*.{labels,driver,driver_opts,template_driver} configs.*.{labels,template_driver}',
-      ),
+      ...top('models networks.*.labels secrets.*.labels configs.*.labels'),
     ],
     'is left out',
   ),
 ];
 
-/** The keys of a service that the job has nothing of, going by the warnings above. */
+/** The keys of a service that the job has nothing of, going by the rules above. */
 export const omittedKeys: readonly string[] = composeKeys
-  .flatMap(({ paths, text }) => (text.startsWith('is left out') ? paths : []))
+  .flatMap(({ paths, support, text }) => (support === 'rejected' || text.startsWith('is left out') ? paths : []))
   .filter((path) => path.startsWith('services.'));

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
-// Warns about the keys of a Compose file that the table of keys does not list as honored. Pure.
+// Rejects, or warns about, the keys of a Compose file that the table of keys does not list as honored. Pure.
 
 import { mountModeKey } from '#model';
-import type { ComposeFile } from '../read/document.ts';
-import { isYamlMapping, scalarString } from '../read/values.ts';
+import { type ComposeFile, ignoreKey } from '../read/document.ts';
+import { isYamlMapping, mappingOf, scalarString, stringList } from '../read/values.ts';
+import type { Finding } from './findings.ts';
 import { composeKeys } from './key-table.ts';
 
 const rules = new Map(composeKeys.flatMap((rule) => rule.paths.map((path) => [path, rule] as const)));
@@ -12,34 +13,68 @@ const parents = new Set(
   [...rules.keys()].flatMap((path) => path.split('.').map((_, at, steps) => steps.slice(0, at).join('.'))),
 );
 
+/** Where a key is: in a service, or else in the rest of the file. */
+interface KeyOwner {
+  readonly file: ComposeFile;
+  readonly serviceName?: string;
+}
+
+/**
+ * Returns the error for a setting that can't have its effect, or only a detail if the file acknowledges its key.
+ * `key` is the path in the service or the file, and any end of it acknowledges it.
+ */
+export function rejection({ file, serviceName }: KeyOwner, key: string, problem: string): Finding {
+  const own = serviceName === undefined ? [] : stringList(file.services[serviceName]?.[ignoreKey]);
+  const start = serviceName === undefined ? '' : `${serviceName}: `;
+  if ([...file.ignoredKeys, ...own].some((each) => `.${key}`.endsWith(`.${each}`)))
+    return { kind: 'detail', text: `${start}"${key}" is left out, as "${ignoreKey}" allows` };
+  const place = serviceName === undefined ? 'at the top level' : 'to the service';
+  return {
+    kind: 'error',
+    text: `${start}${problem}. To run without it, add "${ignoreKey}: [${key}]" ${place}`,
+  };
+}
+
 /** `path` is the value's path in the table, and `shown` its path in messages. */
-function warningsIn(value: unknown, path: string, shown: readonly string[]): string[] {
+function findingsIn(value: unknown, path: string, shown: readonly string[], owner: KeyOwner): Finding[] {
   const rule = rules.get(path);
-  const key = JSON.stringify(shown.join('.'));
-  if (value === null) return [];
-  if (rule?.support === 'warned')
-    return rule.except?.includes(scalarString(value) ?? '') ? [] : [`${key} ${rule.text}`];
-  if (!parents.has(path)) return rule ? [] : [`${key} is left out`];
+  const key = shown.join('.');
+  const { file, serviceName } = owner;
+  const reject = (text: string): Finding[] => [rejection(owner, key, `${JSON.stringify(key)} ${text}`)];
+  if (value === null || rule?.except?.includes(scalarString(value) ?? '')) return [];
+  if (rule?.support === 'rejected' && !rule.isHarmless?.(value, mappingOf(file.services[serviceName ?? ''])))
+    return reject(`is not supported: ${rule.text}`);
+  if (rule?.support === 'rejected') return [];
+  if (rule?.support === 'warned') {
+    const start = serviceName === undefined ? '' : `${serviceName}: `;
+    return [{ kind: 'difference', text: `${start}${JSON.stringify(key)} ${rule.text}` }];
+  }
+  if (/\.x-serai.?mount[^.]*$/.test(path))
+    return reject(`has no effect: write "${mountModeKey}" in a bind mount of a service's "volumes"`);
+  if (!parents.has(path)) return rule ? [] : reject('is unknown: check its spelling and indentation');
   if (Array.isArray(value))
-    return parents.has(`${path}.[]`) ? value.flatMap((item) => warningsIn(item, `${path}.[]`, shown)) : [];
+    return parents.has(`${path}.[]`)
+      ? value.flatMap((item) => findingsIn(item, `${path}.[]`, shown, owner))
+      : [];
   if (!isYamlMapping(value)) return [];
   return Object.entries(value).flatMap(([name, item]) => {
-    if (parents.has(`${path}.*`)) return warningsIn(item, `${path}.*`, [...shown, name]);
-    if (/^x-serai.?mount/.test(name) && !(name === mountModeKey && path.startsWith('services.*.volumes.[]')))
-      return `"${[...shown, name].join('.')}" is left out: write "${mountModeKey}" in a bind mount of a service's "volumes"`;
-    return name.startsWith('x-') ? [] : warningsIn(item, `${path}.${name}`, [...shown, name]);
+    if (parents.has(`${path}.*`)) return findingsIn(item, `${path}.*`, [...shown, name], owner);
+    const isMisplaced =
+      /^x-serai.?mount/.test(name) && !(name === mountModeKey && path.startsWith('services.*.volumes.[]'));
+    if (name.startsWith('x-') && !isMisplaced) return [];
+    return findingsIn(item, `${path}.${name}`, [...shown, name], owner);
   });
 }
 
-/** Returns the warnings for the named services of a file, and for its other sections. */
-export function keyWarnings(file: ComposeFile, services: readonly string[]): string[] {
+/** Returns the errors and warnings for the named services of a file, and for its other sections. */
+export function keyFindings(file: ComposeFile, services: readonly string[]): Finding[] {
   return [
-    ...services.flatMap((name) =>
-      warningsIn(file.services[name], 'services.*', []).map((text) => `${name}: ${text}`),
+    ...services.flatMap((serviceName) =>
+      findingsIn(file.services[serviceName], 'services.*', [], { file, serviceName }),
     ),
     ...(['volumes', 'configs', 'secrets', 'networks'] as const).flatMap((key) =>
-      warningsIn(file[key], key, [key]),
+      findingsIn(file[key], key, [key], { file }),
     ),
-    ...file.otherKeys.flatMap((key) => warningsIn({}, key, [key])),
+    ...file.otherKeys.flatMap((key) => findingsIn({}, key, [key], { file })),
   ];
 }

@@ -7,7 +7,7 @@ import { AppError } from '#base';
 import { parseEnvFile } from '../read/env-file.ts';
 import { parseComposeYaml } from '../read/yaml-file.ts';
 import { convertCompose } from './convert.ts';
-import { shownFindings } from './findings.ts';
+import { checkNoErrors, shownFindings } from './findings.ts';
 import { releaseOptionsOf } from './stack.ts';
 
 /** Maximum size in characters of a Compose file, and of its variables, in the web UI. Larger files need `import compose`. */
@@ -91,6 +91,7 @@ export function convertPastedCompose({
         throw new AppError('invalid', 'the file has no "name": enter a job name');
     },
   });
+  checkNoErrors(stack.findings);
   if (hostname === '' && stack.usesLocalData)
     throw new AppError('invalid', 'it has Docker volumes: enter the host name of the node that keeps them');
   const unset = [...stack.secretItems].flatMap(([key, item]) =>

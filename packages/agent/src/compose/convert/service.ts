@@ -21,6 +21,8 @@ import { ServiceEnvironment } from './environment.ts';
 import { mountedFiles } from './files.ts';
 import { attribute, block, type HclNode, type HclValue } from './hcl.ts';
 import { checkOf, healthcheckBlock } from './healthcheck.ts';
+import { hookBlocks } from './hooks.ts';
+import { rejection } from './key-warnings.ts';
 import { checkKeepsRestarts } from './legacy.ts';
 import { extraHostsOf } from './network.ts';
 import { healthTestOf, restartBlock } from './restart.ts';
@@ -36,6 +38,8 @@ export const defaultCpuMhz = 100;
 const cpuMhz = 1_000;
 /** The Docker driver's default `cpu_cfs_period`, in microseconds. */
 const cpuPeriodUs = 100_000;
+/** The `cpu_shares` of a Docker container that sets none. */
+const defaultCpuShares = 1_024;
 
 /** The HCL of a Compose service's task, and the services of its group through which the ingress reaches it. */
 interface ConvertedService {
@@ -57,6 +61,7 @@ export function convertService(service: ComposeService, conversion: ServiceConte
   );
   const check = checkOf(service, environment, before);
   const backup = backupBlock(conversion, environment);
+  const hooks = hookBlocks(service, conversion, environment);
   const files = mountedFiles(service, conversion);
   const gpus = gpusOf(section, conversion);
   conversion.data.hasDevices ||= gpus.length > 0 || Boolean(section['devices']);
@@ -73,6 +78,7 @@ export function convertService(service: ComposeService, conversion: ServiceConte
         scalarString(section['stop_grace_period']) ?? formatDuration(composeStopNs),
       ),
       ...lifecycleOf(service),
+      ...hooks,
       block('config', [], [...container, ...attribute('labels', labels), ...files.config]),
       ...environment.toHcl(),
       ...files.task,
@@ -221,25 +227,44 @@ function containerOf(
   ];
 }
 
-function processOptions(service: YamlMapping, { remark }: ServiceContext): HclNode[] {
+function processOptions(service: YamlMapping, context: ServiceContext): HclNode[] {
+  const { remark, findings } = context;
   const namespace = (key: string): readonly HclNode[] => {
     const mode = scalarString(service[key]);
     if (!mode?.includes(':')) return attribute(`${key}_mode`, mode);
-    remark(`"${key}" ${mode} is left out: tasks do not share this namespace`);
+    const problem = `"${key}" ${mode} is not supported: tasks do not share this namespace, so run both processes in one service`;
+    findings.push(rejection(context, key, problem));
     return [];
   };
   const score = numberOf(service['oom_score_adj']) ?? 0;
   if (score < 0) remark(`"oom_score_adj" ${score} is left out: a task can only raise its score`);
   const limits = mappingOf(mappingOf(mappingOf(service['deploy'])['resources'])['limits']);
-  const cpus = numberOf(limits['cpus'] ?? service['cpus']) ?? 0;
   return [
-    ...attribute('cpu_cfs_quota', cpus > 0 ? Math.max(1_000, Math.round(cpus * cpuPeriodUs)) : undefined),
+    ...cpuLimitOf(service, numberOf(limits['cpus'] ?? service['cpus']) ?? 0),
     ...namespace('pid'),
     ...namespace('ipc'),
     ...attribute('oom_score_adj', score > 0 ? score : undefined),
     ...attribute('pids_limit', numberOf(limits['pids'] ?? service['pids_limit'])),
     ...(healthTestOf(service) === undefined ? [block('healthchecks', [], attribute('disable', true))] : []),
   ];
+}
+
+/** Returns the lower of the limits that `cpus` and `cpu_quota` set. */
+function cpuLimitOf(service: YamlMapping, cpus: number): HclNode[] {
+  const periodUs = cpuSetting(service, 'cpu_period', 1_000, 1_000_000);
+  const quotas = [cpus * (periodUs ?? cpuPeriodUs), cpuSetting(service, 'cpu_quota', 1_000, 1e9) ?? 0].filter((us) => us > 0);
+  return [
+    ...attribute('cpu_cfs_period', periodUs),
+    ...attribute('cpu_cfs_quota', quotas.length > 0 ? Math.max(1_000, Math.round(Math.min(...quotas))) : undefined),
+  ];
+}
+
+/** Reads a CPU key. Docker reads 0, and a quota of -1, as unset. */
+function cpuSetting(service: YamlMapping, key: string, min: number, max: number): number | undefined {
+  const value = Number(scalarString(service[key]) ?? 0);
+  if (value === 0 || (value === -1 && key === 'cpu_quota')) return undefined;
+  if (Number.isInteger(value) && value >= min && value <= max) return value;
+  throw new AppError('invalid', `"${key}" must be a whole number from ${min} to ${max}`);
 }
 
 const numberOf = (value: unknown): number | undefined => {
@@ -321,7 +346,10 @@ function resourcesOf(service: YamlMapping, context: ServiceContext): HclNode[] {
   const deployed = mappingOf(mappingOf(service['deploy'])['resources']);
   const reservations = mappingOf(deployed['reservations']);
   const cpus = numberOf(reservations['cpus']);
-  const cpu = attribute('cpu', cpus === undefined ? defaultCpuMhz : Math.max(1, Math.round(cpus * cpuMhz)));
+  const shares = cpuSetting(service, 'cpu_shares', 1, 262_144);
+  // A container's weight is the MHz that it reserves, so no service can outweigh others without reserving more.
+  const asked = [cpus === undefined ? [] : cpus * cpuMhz, shares ? (shares / defaultCpuShares) * defaultCpuMhz : []].flat();
+  const cpu = attribute('cpu', asked.length === 0 ? defaultCpuMhz : Math.max(1, Math.round(Math.max(...asked))));
   const megabytes = (value: unknown): number => {
     const mb = Math.ceil((sizeInBytes(value, 'its memory') ?? 0) / 2 ** 20);
     return mb > 0 ? Math.max(10, mb) : 0;
@@ -339,16 +367,16 @@ function resourcesOf(service: YamlMapping, context: ServiceContext): HclNode[] {
 }
 
 /** Converts `gpus` and the GPU reservations of `deploy` to `device` blocks. */
-function gpusOf(service: YamlMapping, { remark }: ServiceContext): HclNode[] {
+function gpusOf(service: YamlMapping, context: ServiceContext): HclNode[] {
+  const { remark, findings } = context;
   const reserved = mappingOf(mappingOf(mappingOf(service['deploy'])['resources'])['reservations'])['devices'];
   const gpus = [service['gpus'] ?? []].flat();
   return [...gpus, ...[reserved ?? []].flat()].flatMap((each, at) => {
     const request = mappingOf(each);
     const driver = scalarString(request['driver']) ?? 'nvidia';
     if (driver !== 'nvidia' || (at >= gpus.length && !stringList(request['capabilities']).includes('gpu'))) {
-      remark(
-        `the reservation of a device of the driver ${driver} is left out: only NVIDIA GPUs are converted`,
-      );
+      const problem = `the reservation of a device of the driver ${driver} is not supported: reserve an NVIDIA GPU with the capability "gpu", or name its path in "devices"`;
+      findings.push(rejection(context, at < gpus.length ? 'gpus' : 'reservations.devices', problem));
       return [];
     }
     const count = Math.max(1, numberOf(request['count']) ?? 1);

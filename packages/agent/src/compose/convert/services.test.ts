@@ -88,15 +88,62 @@ test('every key that is not converted is reported, at any depth', () => {
     ports: [{ target: 80, mode: 'ingress' }],
     networks: { n: { ipv4_address: '10.0.0.9' } },
   };
-  const { notes } = convert({ a }, { models: { m: { model: 'x' } }, networks: { n: { driver: 'macvlan' } } });
-  assert.deepEqual([...notes.matchAll(/"(.*)" is left out/g)].map(([, key]) => key).sort(), [
-    'deploy.rollback_config',
-    'future_key',
-    'models',
-    'networks.n.driver',
-    'networks.n.ipv4_address',
-    'ports.mode',
-  ]);
+  const top = { models: { m: { model: 'x' } }, networks: { n: { driver: 'macvlan' } } };
+  const keysOf = ({ findings }: Result, wanted: string): unknown[] =>
+    findings.flatMap(({ kind, text }) => (kind === wanted && /"(.*?)" is /.exec(text)?.[1]) || []).sort();
+  const result = convert({ a }, top);
+  assert.deepEqual(keysOf(result, 'difference'), ['deploy.rollback_config', 'models', 'ports.mode']);
+  assert.deepEqual(keysOf(result, 'error'), ['future_key', 'networks.n.driver', 'networks.n.ipv4_address']);
+  assert.match(result.notes, /^a: "future_key" is unknown: .* add "x-serai-ignore: \[future_key\]" to the service$/m);
+
+  const acknowledged = convert(
+    { a: { ...a, 'x-serai-ignore': ['future_key', 'address'] }, b: { future_key: 1, pid: 'service:a' } },
+    { ...top, 'x-serai-ignore': ['networks.n.driver'] },
+  );
+  assert.deepEqual(
+    acknowledged.findings.flatMap(({ kind, text }) => (kind === 'error' ? text.split(' ', 2).join(' ') : [])),
+    ['b: "pid"', 'a: "networks.n.ipv4_address"', 'b: "future_key"'],
+  );
+});
+
+test('a rejected key is accepted with a value that changes nothing', () => {
+  const isRejected = (a: object, driver_opts = {}): boolean =>
+    convert({ a }, { networks: { n: { driver_opts } } }).findings.some(({ kind }) => kind === 'error');
+  assert.deepEqual(
+    ['1024m', '2g', -1].map((memswap_limit) => isRejected({ mem_limit: '1g', memswap_limit })),
+    [false, true, true],
+  );
+  assert.deepEqual(
+    ['name', 'enable_icc'].map((name) => isRejected({}, { [`com.docker.network.bridge.${name}`]: 'false' })),
+    [false, true],
+  );
+});
+
+test('the CPU keys set a limit and a weight', () => {
+  const cpuOf = (a: object): unknown[] => {
+    const { Config, Resources } = convert({ a }).tasks[0] ?? {};
+    return [Config?.['cpu_cfs_quota'], Config?.['cpu_cfs_period'], Resources?.CPU];
+  };
+  assert.deepEqual(cpuOf({ cpu_quota: 20_000, cpu_period: '50000', cpu_shares: 512 }), [20_000, 50_000, 50]);
+  assert.deepEqual(cpuOf({ cpu_quota: 20_000, cpus: 0.1, cpu_shares: 2 }), [10_000, undefined, 1]);
+  assert.deepEqual(cpuOf({ cpu_quota: -1, cpu_shares: 0 }), [undefined, undefined, 100]);
+  assert.throws(() => cpuOf({ cpu_period: '1s' }), /service "a": "cpu_period" must be a whole number from/);
+});
+
+test('hooks become commands of the task, without their values', () => {
+  const hook = { command: 'login ${PW}', user: 0, privileged: true, working_dir: '/w', environment: ['A=hunter2'] };
+  const a = { post_start: [hook], pre_stop: [{ command: ['one'] }, { command: 'two $$HOME' }] };
+  const { tasks, hcl, spans, fixedVariables } = convert({ a }, {}, { variables: { PW: 'hunter3' } });
+  assert.partialDeepStrictEqual(tasks[0], {
+    PostStart: [
+      { Command: 'login', Args: ['${COMPOSE_SECRET}'], User: '0', Privileged: true, WorkDir: '/w', Env: { A: '${COMPOSE_SECRET_2}' } },
+    ],
+    PreStop: { Command: 'one' },
+    LaterPreStops: [{ Command: 'two', Args: ['$HOME'] }],
+  });
+  assert.doesNotMatch(hcl, /hunter/);
+  assert.deepEqual([spans.get('a__COMPOSE_SECRET')?.[0]?.Name, fixedVariables], ['PW', []]);
+  assert.throws(() => convert({ a: { pre_stop: ['stop'] } }), /hook 1 of "pre_stop" has no command/);
 });
 
 test('errors name their place and their fix', () => {

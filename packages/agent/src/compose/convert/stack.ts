@@ -12,7 +12,7 @@ import { applyDockerProxies } from './docker-proxies.ts';
 import { type Finding, findingsOf, rankedFindings } from './findings.ts';
 import { groupBlock } from './group.ts';
 import { attribute, block, comment, writeHcl } from './hcl.ts';
-import { keyWarnings } from './key-warnings.ts';
+import { keyFindings } from './key-warnings.ts';
 import {
   applyComposeNetworks,
   checkComposeAliases,
@@ -143,17 +143,12 @@ export function convertStack(
     file,
     services,
     findings,
-    type: composeJobType(services, remarks),
+    type: composeJobType(services, { file, findings }),
   });
   const groups = services
     .filter(({ name, group }) => name === group)
     .map((each) => groupBlock(each, context));
-  remarks.push(
-    ...keyWarnings(
-      file,
-      services.map(({ name }) => name),
-    ),
-  );
+  const ofKeys = keyFindings(file, services.map(({ name }) => name));
   const head = [...attribute('type', context.type), ...attribute('meta', jobMetaOf(context))];
   const builds = new Map(services.flatMap(({ name, build }) => (build ? [[name, build] as const] : [])));
   return {
@@ -173,6 +168,7 @@ export function convertStack(
       ...projectFindings(context),
       ...findings,
       ...findingsOf('difference', remarks),
+      ...ofKeys,
       ...findingsOf(
         'detail',
         file.leftOut.map((name) => `${name}: left out, since it belongs to another profile (-profile)`),

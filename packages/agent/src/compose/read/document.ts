@@ -49,9 +49,14 @@ export interface ComposeFile {
   readonly leftOut: readonly string[];
   /** The top-level keys that are not part of this object, except `version` and extensions. */
   readonly otherKeys: readonly string[];
+  /** The unsupported keys that its top-level `x-serai-ignore` acknowledges. */
+  readonly ignoredKeys: readonly string[];
   /** The values that were interpolated into each string, by its resulting text. */
   readonly interpolated: ReadonlyMap<string, ReadonlySet<string>>;
 }
+
+/** The extension that lists the unsupported keys without which a service, or the whole project, may run. */
+export const ignoreKey = 'x-serai-ignore';
 
 /** The text of one Compose file. `filename` is used in errors. */
 export interface ComposeText {
@@ -129,6 +134,7 @@ export function readCompose(input: ComposeInput): ComposeFile {
     otherKeys: Object.keys(top).filter(
       (key) => !/^(x-.*|version|name)$/.test(key) && !sections.some((each) => each === key),
     ),
+    ignoredKeys: stringList(top[ignoreKey]),
     interpolated: loading.interpolated,
   };
 }

@@ -140,7 +140,7 @@ test('repeated notes are grouped, and none is hidden', () => {
   const web = {
     image: 'a:1',
     environment: ['A', 'B'],
-    cpu_shares: 2,
+    cpu_count: 2,
     domainname: 'a',
     mac_address: 'b',
     develop: {},
@@ -311,7 +311,7 @@ test('a wrong, contradictory or misplaced declaration is reported', () => {
     () => plan({ volumes: [{ source: 'data', target: '/a', 'x-serai-mount': 'files' }] }),
     /type: bind/,
   );
-  assert.match(notes(plan({ 'x-serai-mount': 'files' })), /"x-serai-mount" is left out/);
+  assert.match(notes(plan({ 'x-serai-mount': 'files' })), /"x-serai-mount" has no effect/);
   assert.equal(notes(plan(declaring('files'))), '');
 });
 

@@ -27,7 +27,7 @@ import type {
 } from '../contract.ts';
 import type { DriverDependencies, DriverFactory } from '../driver-factory.ts';
 import { containerCapabilities } from './config/capabilities.ts';
-import { checkDockerPermissions, pluginWithoutHostAccess } from './config/permissions.ts';
+import { checkDockerPermissions, checkExecPermissions, pluginWithoutHostAccess } from './config/permissions.ts';
 import { type DockerPluginConfig, parsePluginConfig } from './config/plugin-config.ts';
 import { startAttached } from './container/attached-start.ts';
 import { repeaterPath, withCheckRepeater } from './container/check-repeater.ts';
@@ -342,6 +342,7 @@ export class DockerDriver implements TaskDriver {
     const task = this.#get(taskId);
     if (task.hasEnded) throw new AppError('not-found', 'the task is not running');
     if ((request.command[0] ?? '') === '') throw new AppError('invalid', 'command must not be empty');
+    checkExecPermissions(request, this.#plugin);
     try {
       return await openExec(task.containerId, launchedExec(request), {
         engine: this.#engine,

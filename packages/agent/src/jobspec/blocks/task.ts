@@ -5,9 +5,9 @@ import {
   Task,
   TaskAction,
   TaskBackup,
+  TaskCommand,
   TaskHealthcheck,
   TaskLifecycleConfig,
-  TaskPreStop,
   TaskSchedule,
   TaskScheduleCron,
   TaskVolumeBackup,
@@ -25,8 +25,16 @@ const lifecycleSpec: BlockSpec = blockSpec(TaskLifecycleConfig, {
   attributes: { hook: 'Hook', sidecar: 'Sidecar', after: 'After', ignore_failure: 'IgnoreFailure' },
 });
 
-const preStopSpec: BlockSpec = blockSpec(TaskPreStop, {
-  attributes: { command: 'Command', args: 'Args', timeout: 'Timeout' },
+const commandSpec: BlockSpec = blockSpec(TaskCommand, {
+  attributes: {
+    command: 'Command',
+    args: 'Args',
+    timeout: 'Timeout',
+    user: 'User',
+    work_dir: 'WorkDir',
+    privileged: 'Privileged',
+  },
+  maps: { env: 'Env' },
 });
 
 const healthcheckSpec: BlockSpec = blockSpec(TaskHealthcheck, {
@@ -101,7 +109,8 @@ export const taskSpec: BlockSpec = blockSpec(Task, {
     vault: one('Vault', () => vaultSpec),
     consul: one('Consul', () => consulSpec),
     lifecycle: one('Lifecycle', () => lifecycleSpec),
-    pre_stop: one('PreStop', () => preStopSpec),
+    post_start: many('PostStart', () => commandSpec),
+    pre_stop: many('LaterPreStops', () => commandSpec),
     healthcheck: one('Healthcheck', () => healthcheckSpec),
     backup: one('Backup', () => backupSpec),
     dispatch_payload: one('DispatchPayload', () => dispatchPayloadSpec),
@@ -112,8 +121,10 @@ export const taskSpec: BlockSpec = blockSpec(Task, {
     secret: many('Secrets', () => secretSpec),
     scaling: many('ScalingPolicies', () => taskScalingSpec),
   },
-  finish: (fields) => {
-    const identities = (fields['Identities'] ?? []) as readonly Record<string, unknown>[];
+  finish: (given) => {
+    const [PreStop, ...later] = (given['LaterPreStops'] ?? []) as readonly unknown[];
+    const fields = PreStop ? { ...given, PreStop, LaterPreStops: later.length > 0 ? later : undefined } : given;
+    const identities = (given['Identities'] ?? []) as readonly Record<string, unknown>[];
     const main = identities.find((identity) => (identity['Name'] ?? 'default') === 'default');
     if (!main) return fields;
     const others = identities.filter((identity) => identity !== main);

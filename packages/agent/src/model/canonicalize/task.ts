@@ -12,7 +12,7 @@ import {
   second,
   type Task,
   type TaskArtifact,
-  type TaskBackup,
+  type TaskBackup, type TaskCommand,
   type Template,
   type Vault,
   type VolumeMount,
@@ -35,7 +35,7 @@ export interface TaskParent {
 
 const defaultLog: LogConfig = { MaxFiles: 10, MaxFileSizeMB: 10, Disabled: false };
 const defaultKillTimeout = 5 * second;
-const defaultPreStop = 10 * second;
+const defaultCommandTimeout = 10 * second;
 
 /** Audience of the default workload identity, with which a task authenticates to the servers. */
 export const defaultIdentityAudience = 'nomadproject.io';
@@ -63,11 +63,17 @@ export function canonicalizeTask(task: Input<Task>, parent: TaskParent): Input<T
     VolumeMounts: mapNonNull(task.VolumeMounts, canonicalizeMount),
     ScalingPolicies: mapNonNull(task.ScalingPolicies, (policy) => canonicalizeVertical(policy, parent, name)),
     CSIPluginConfig: canonicalizeCsiPlugin(task.CSIPluginConfig),
-    ...(task.PreStop && { PreStop: { ...task.PreStop, Timeout: task.PreStop.Timeout ?? defaultPreStop } }),
+    ...(task.PostStart && { PostStart: mapNonNull(task.PostStart, canonicalizeCommand) }),
+    ...(task.PreStop && { PreStop: canonicalizeCommand(task.PreStop) }),
+    ...(task.LaterPreStops && { LaterPreStops: mapNonNull(task.LaterPreStops, canonicalizeCommand) }),
     ...(task.Backup && { Backup: canonicalizeBackup(task.Backup) }),
     Identity: identities.main,
     Identities: identities.others,
   };
+}
+
+function canonicalizeCommand(given: Input<TaskCommand>): Input<TaskCommand> {
+  return { ...given, Timeout: given.Timeout ?? defaultCommandTimeout };
 }
 
 function canonicalizeBackup(given: Input<TaskBackup>): Input<TaskBackup> {

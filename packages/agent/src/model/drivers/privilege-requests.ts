@@ -4,6 +4,7 @@
 // where it may run. The driver on the client makes the final decision. Pure.
 
 import type { Node, Task, TaskGroup } from '@serai/api';
+import { commandsOf } from '../task-commands.ts';
 import { allVolumesSetting } from './allowed-paths.ts';
 import { linuxCapabilityName } from './config/capabilities.ts';
 import { checkTaskConfig, hasRuntimeVariable } from './config/config-schema.ts';
@@ -33,7 +34,7 @@ type Request = Omit<PrivilegeRequest, 'driver'>;
  * known only on the client, such as `${node.datacenter}`, are skipped. Without a namespace, host paths ask for all of them.
  */
 export function privilegeRequests(
-  task: Pick<Task, 'Driver' | 'Config'> & Partial<Pick<Task, 'User' | 'Name' | 'Resources'>>,
+  task: Pick<Task, 'Driver' | 'Config'> & Partial<Pick<Task, 'User' | 'Name' | 'Resources' | 'PostStart' | 'PreStop' | 'LaterPreStops'>>,
   group: ConfiguredGroup = {},
   namespace = '',
 ): PrivilegeRequest[] {
@@ -41,7 +42,7 @@ export function privilegeRequests(
   const config = Config ?? {};
   const requests =
     driver === 'docker'
-      ? containerRequests(config, task, group, namespace)
+      ? [...containerRequests(config, task, group, namespace), ...commandRequests(task)]
       : driver === 'podman'
         ? podmanTaskRequests(task, group, namespace)
         : ['exec', 'java'].includes(driver)
@@ -88,6 +89,12 @@ function containerRequests(
       hasGroupNetwork: hasGroupNetwork(group),
     }),
   ];
+}
+
+function commandRequests(task: RequestingTask): Request[] {
+  if (!commandsOf(task).some(({ Privileged }) => Privileged)) return [];
+  const isAllowed = isOn('driver.docker.privileged.enabled');
+  return [{ description: 'a privileged post_start or pre_stop command', setting: privilegedSetting, isAllowed }];
 }
 
 /** A Podman task asks for what the equivalent Docker task would, and for its own options. */

@@ -57,6 +57,12 @@ export function optionDenyingUser(
   return isAllowed ? undefined : 'user.allowlist';
 }
 
+/** Returns the account in a container's `user:group`. Docker reads an empty name, and any spelling of the number 0, as root. */
+export function containerAccount(user: string): string {
+  const [name = ''] = user.split(':');
+  return Number.isInteger(Number(name)) ? String(Number(name)) : name;
+}
+
 /** Whether a client's allowlist and denylist of task users let tasks run as root. */
 export function allowsRoot(policy: UserPolicy): boolean {
   return optionDenyingUser(policy, 'root', { name: 'root', uid: 0 }) === undefined;

@@ -119,13 +119,15 @@ function* describeServiceChanges(a: Service, b: Service): Generator<string> {
 /** Splits the settings that have no message of their own into the kinds that a description names. */
 function settingsByKind({ group, task }: Service): Record<string, unknown> {
   const { Networks, Services, Volumes, DependsOn, Update, ...otherOfGroup } = group;
-  const { Services: ofTask, VolumeMounts, Resources, RestartPolicy, Config, ...otherOfTask } = task;
+  const { Services: ofTask, VolumeMounts, Resources, RestartPolicy, Config, ...rest } = task;
+  const { PostStart, PreStop, LaterPreStops, ...otherOfTask } = rest;
   const { mount, volumes, image: _image, command: _command, args: _args, ...config } = Config ?? {};
   return {
     'ports or networks': Networks,
     'routes or checks': [Services, ofTask],
     mounts: [Volumes, VolumeMounts, mount ?? null, volumes ?? null],
     resources: Resources,
+    hooks: [PostStart ?? null, PreStop ?? null, LaterPreStops ?? null],
     dependencies: DependsOn ?? null,
     'update or restart policy': [Update, RestartPolicy],
     'other settings': [

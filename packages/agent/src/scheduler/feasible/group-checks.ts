@@ -18,6 +18,7 @@ import {
   isNomadNode,
   mayFinish,
   missingDrivers,
+  needsTaskCommands,
   privilegeRequests,
 } from '#model';
 import { loopbackHostNetwork } from '../fleet/port-use.ts';
@@ -89,6 +90,14 @@ const attaches: NodeCheck = {
       : 'missing support for the input of a run: allow remote exec on the node, or pass -interactive=false',
 };
 
+const runsTaskCommands: NodeCheck = {
+  unique: false,
+  refuse: (node) =>
+    nodeSupports(node, 'taskCommands')
+      ? undefined
+      : 'missing support for post_start or pre_stop settings: upgrade the node',
+};
+
 /** Returns checks that a node's agent has the features that a group uses. Nomad's would silently ignore them. */
 function featureChecks({ OneOffMode }: Job, group: TaskGroup): readonly NodeCheck[] {
   const tasks = group.Tasks ?? [];
@@ -98,7 +107,7 @@ function featureChecks({ OneOffMode }: Job, group: TaskGroup): readonly NodeChec
     Object.values(group.Volumes ?? {}).some(({ Create }) => Create) ||
     tasks.flatMap(dockerMountsOf).some((mount) => mountAccessMode(mount) !== '') ||
     tasks.some(({ VolumeMounts }) => VolumeMounts?.some(({ Seed }) => Seed));
-  return [...(needsSerai ? [notOnNomad] : []), ...(OneOffMode?.IsAttached ? [attaches] : [])];
+  return [...(needsSerai ? [notOnNomad] : []), ...(OneOffMode?.IsAttached ? [attaches] : []), ...(tasks.some(needsTaskCommands) ? [runsTaskCommands] : [])];
 }
 
 /** Returns why a node can't run a group, regardless of its free resources, or undefined if it can. */

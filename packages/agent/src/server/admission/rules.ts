@@ -27,6 +27,7 @@ import { sharedServiceNameRule } from './rules/shared-service-name.ts';
 import { specificationRule } from './rules/specification.ts';
 import { surgeRule } from './rules/surge.ts';
 import { tagOverrideRule } from './rules/tag-override.ts';
+import { taskCommandsRule } from './rules/task-commands.ts';
 import { totalCountRule } from './rules/total-count.ts';
 import { unchangedTypeRule } from './rules/unchanged-type.ts';
 import { vaultRule } from './rules/vault.ts';
@@ -46,6 +47,7 @@ export const admissionRules: readonly AdmissionRule[] = [
   multiregionRule,
   regionRule,
   clientsRule,
+  taskCommandsRule,
   pushedImagesRule,
   confinedJobRule,
   reservedServiceRule,

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 // Evaluates the stored Sentinel policies against a job.
 
-import type { Job, SentinelPolicy } from '@serai/api';
+import type { Job, SentinelPolicy, Task } from '@serai/api';
 import { AppError, type SlicedWork } from '#base';
+import { elevatedCommandsOf, maxTaskCommands, tasksOf } from '#model';
 import { formatTrace, nomadImport, Policy, type PolicyInput, submissionGlobals } from '#sentinel';
 import type { StateReader } from '#state';
 import type { AdmissionResult, Submitter } from './rule.ts';
@@ -41,12 +42,15 @@ export function* evaluateSentinelPolicies({
     ({ Namespace }) => (Namespace ?? '') === '' || Namespace === job.Namespace,
   );
   if (policies.length === 0) return {};
-  const globals = globalsOf({ job, state, submitter });
+  const variants = variantsOf(job).map((each) => globalsOf({ job: each, state, submitter }));
   const errors: string[] = [];
   const warnings: string[] = [];
   for (const row of policies) {
-    const failure = failureOf(row, { globals, nowMs });
-    yield;
+    let failure: string | undefined;
+    for (const globals of variants) {
+      failure ??= failureOf(row, { globals, nowMs });
+      yield;
+    }
     if (failure === undefined) continue;
     const isLetThrough =
       row.EnforcementLevel === 'advisory' ||
@@ -58,9 +62,34 @@ export function* evaluateSentinelPolicies({
   return { errors, warnings };
 }
 
+/**
+ * Returns a job, and copies in which its tasks have the user and privileges of their first, second and further elevated
+ * commands. So a policy about tasks also binds their `post_start` and `pre_stop` commands.
+ */
+function variantsOf(job: Job): Job[] {
+  const elevate = (task: Task, at: number): Task => {
+    const { User, Privileged } = elevatedCommandsOf(task)[at] ?? {};
+    const Config = Privileged ? { ...task.Config, privileged: true } : task.Config;
+    return { ...task, User: User || task.User, Config };
+  };
+  const most = tasksOf(job).reduce((count, task) => Math.max(count, elevatedCommandsOf(task).length), 0);
+  // A job with more is invalid.
+  const copies = Array.from({ length: Math.min(most, 2 * maxTaskCommands) }, (_, at) => ({
+    ...job,
+    TaskGroups: (job.TaskGroups ?? []).map((group) => ({
+      ...group,
+      Tasks: (group.Tasks ?? []).map((task) => elevate(task, at)),
+    })),
+  }));
+  return [job, ...copies];
+}
+
 /** Runs one Sentinel policy against a job. Returns its failure report, or undefined if the job passes. */
 export function testSentinelPolicy(row: SentinelPolicy, submission: SentinelSubmission): string | undefined {
-  return failureOf(row, { globals: globalsOf(submission), nowMs: submission.nowMs });
+  return variantsOf(submission.job)
+    .values()
+    .map((job) => failureOf(row, { globals: globalsOf({ ...submission, job }), nowMs: submission.nowMs }))
+    .find((failure) => failure !== undefined);
 }
 
 function globalsOf({

@@ -12,7 +12,7 @@ import {
 } from '@serai/api';
 import type { Action } from '#acl';
 import { AppError, must, runToCompletion } from '#base';
-import { findTaskGroup, isNomadNode, optionDenyingUser, publishedUserPolicy } from '#model';
+import { containerAccount, findTaskGroup, isNomadNode, optionDenyingUser, publishedUserPolicy } from '#model';
 import type { StateReader } from '#state';
 import type { Submitter } from '../admission/rule.ts';
 import { evaluateSentinelPolicies } from '../admission/sentinel-policies.ts';
@@ -113,9 +113,7 @@ export function requireUserPermissions(
   const group = must(findTaskGroup(alloc.Job, alloc.TaskGroup), 'group of the allocation');
   const task = group.Tasks?.find(({ Name }) => Name === taskName);
   const policy = publishedUserPolicy(task?.Driver ?? '', node.Attributes ?? {});
-  // Docker reads an empty name, and any spelling of the number 0, as root.
-  const [name = ''] = user.split(':');
-  const option = optionDenyingUser(policy, Number.isInteger(Number(name)) ? String(Number(name)) : name);
+  const option = optionDenyingUser(policy, containerAccount(user));
   if (option) throw new AppError('denied', `the node's option "${option}" does not allow that user`);
   const Tasks = (group.Tasks ?? []).map((each) => (each === task ? { ...each, User: user } : each));
   const job = { ...must(alloc.Job, 'job of the allocation'), TaskGroups: [{ ...group, Tasks }] };

@@ -51,6 +51,20 @@ const docker = (config: Readonly<Record<string, unknown>>, more: Partial<Job> = 
 const counted = (Count: number, more: Partial<Job> = {}): Job =>
   mockJob({ ID: 'web', TaskGroups: [mockTaskGroup({ Count })], ...more });
 
+test("a policy about a task's user or privileges also binds its commands", async (t) => {
+  const cluster = await withPolicy(t, { Policy: guide });
+  const Policy = 'main = rule { all job.task_groups as g { all g.tasks as t { t.user is not "root" } } }';
+  await write(cluster, { Name: 'users', Policy });
+  const register = (last: object) => {
+    const PostStart = [{ User: 'www' }, last].map((each) => ({ Command: 'x', Args: null, Timeout: 1e9, ...each }));
+    const Tasks = [mockTask({ Driver: 'docker', Config: { image: 'web:1' }, PostStart })];
+    return cluster.register(mockJob({ TaskGroups: [mockTaskGroup({ Tasks })] }));
+  };
+  await register({});
+  await assert.rejects(register({ Privileged: true }), /rule : Result: false/);
+  await assert.rejects(register({ User: 'root' }), /users : Result: false/);
+});
+
 describe('the example policy from the guide', () => {
   test('rejects only privileged containers', async (t) => {
     const cluster = await withPolicy(t, { Name: 'restrict-privileged', Policy: guide });

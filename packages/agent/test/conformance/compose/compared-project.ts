@@ -35,6 +35,7 @@ const sameFields =
 const setFields: Readonly<Record<string, string>> = {
   process: 'ShmSize StopSignal StopTimeout SecurityOpt LogConfig PidsLimit MemoryReservation Healthcheck',
   server: 'PidsLimit MemoryReservation',
+  hooked: 'CpuQuota CpuPeriod',
   host: 'NetworkMode IpcMode CgroupnsMode Runtime Dns DnsSearch DnsOptions',
 };
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Every key of the Compose specification is either in the project that is compared with Docker Compose, or warned about.
+// Every key of the Compose specification is either in the project that is compared with Docker Compose, rejected, or warned about.
 
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -49,6 +49,9 @@ const samples: readonly (readonly [RegExp, unknown])[] = [
   [/\.capabilities$/, ['gpu']],
   [/\.build\.args$/, ['A=b']],
   [/\.gpus$/, 'all'],
+  [/\.cpu_(quota|period|shares)$/, 7_000],
+  [/\.(post_start|pre_stop)$/, [{ command: 'hook' }]],
+  [/\.\[\]\.environment$/, ['A=b']],
   [/(memory|mem_limit|mem_reservation)$/, '777m'],
 ];
 
@@ -56,6 +59,7 @@ const samples: readonly (readonly [RegExp, unknown])[] = [
 const siblings: readonly (readonly [RegExp, object])[] = [
   [/^include\.\[\]$/, { path: 'sub/other.yaml' }],
   [/\.extends$/, { service: 'b' }],
+  [/\.(post_start|pre_stop)\.\[\]$/, { command: 'hook' }],
   [/\.healthcheck$/, { test: ['CMD', 'check'] }],
   [/\.ports\.\[\]$/, { target: 81, published: '81' }],
   [/\.volumes\.\[\]$/, { type: 'volume', target: '/data' }],
@@ -104,7 +108,7 @@ function projectWith(path: string, value: unknown): object {
   };
   const b = { image: 'b', expose: [80], volumes: ['n:/volume'], secrets: ['n'], configs: ['n'] };
   const sources = { n: { environment: 'N' }, m: { environment: 'M' } };
-  const services = { a: { image: 'a' }, b, c: { image: 'c', user: 'c', networks: ['n'] } };
+  const services = { a: { image: 'a', ...(path.endsWith('memswap_limit') && { mem_limit: '1g' }) }, b, c: { image: 'c', user: 'c', networks: ['n'] } };
   return put(
     {
       services,
@@ -155,7 +159,7 @@ const isBelow = (path: string, parent: string): boolean => path.startsWith(`${pa
 const listed = composeKeys.flatMap(({ paths }) => paths);
 const rulesFor = (path: string): ComposeKeyRule[] =>
   composeKeys.filter(({ paths, support }) =>
-    paths.some((each) => each === path || (support === 'warned' && isBelow(path, each))),
+    paths.some((each) => each === path || (['rejected', 'warned'].includes(support) && isBelow(path, each))),
   );
 const keysThatAre = (support: ComposeKeyRule['support']): string[] =>
   [...types.keys()].filter((path) => rulesFor(path)[0]?.support === support);
@@ -172,15 +176,15 @@ test('the table has one rule for every key of the specification, and no other', 
   );
 });
 
-test('every key that is not honored gets its warning', () => {
-  const silent = keysThatAre('warned').filter((path) => {
-    const { paths, text } = rulesFor(path)[0] ?? assert.fail();
+test('every key that is not honored gets its error or warning', () => {
+  const silent = [...keysThatAre('rejected'), ...keysThatAre('warned')].filter((path) => {
+    const { paths, text, support } = rulesFor(path)[0] ?? assert.fail();
     const name = paths
       .find((each) => each === path || isBelow(path, each))
       ?.split('.')
       .at(-1);
     return !resultOf(projectWith(path, sampleOf(path))).messages.some((each) =>
-      each.endsWith(`${name}" ${text}`),
+      each.includes(`${name}" ${support === 'rejected' ? 'is not supported: ' : ''}${text}`),
     );
   });
   assert.deepEqual(silent, []);
@@ -217,7 +221,7 @@ test('a value of .env reaches the job only through a public key, or with a warni
   const marker = '${MARKER}';
   const forms = [marker, `/${marker}`, [marker], [`a=${marker}`], ['CMD', marker], { a: marker }];
   const isAmong = (keys: readonly string[], path: string): boolean =>
-    keys.some((key) => key === path || isBelow(path, key));
+    keys.some((key) => isBelow(`${path.replaceAll('.[]', '')}.`, key));
 
   const warned = new Set<string>();
   for (const path of listed.filter((each) => !isAmong(publicKeys, each))) {

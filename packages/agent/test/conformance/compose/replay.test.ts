@@ -17,7 +17,7 @@ const taskOf = (name: string, file = 'compose.yaml') =>
   tasksOf(composeJobOf(convertedProject(file), '.').job).find(({ Name }) => Name === name) ??
   assert.fail(name);
 
-for (const name of ['process', 'host', 'server'])
+for (const name of ['process', 'host', 'server', 'hooked'])
   test(`the container of ${name} has the settings that Docker Compose gives it`, () => {
     const { Config, User, Resources, KillSignal, KillTimeout } = taskOf(name);
     const task = {

@@ -17,7 +17,7 @@ export const baseJob: Data = {
 export const notCompared: ReadonlySet<string> = new Set([
   ...['Job.ID', 'Job.Namespace', 'Job.Region', 'Job.DependsOn', 'Job.Origin', 'Job.OneOff', 'Port.Protocol'],
   ...['UpdateStrategy.Surge', 'MigrateStrategy.Surge', 'Task.PreStop', 'Task.WaitForHealthy', 'Task.Backup'],
-  ...['Job.ConfinedUsers', 'Service.Role'],
+  ...['Job.ConfinedUsers', 'Service.Role', 'Task.PostStart', 'Task.LaterPreStops'],
   'VolumeMount.Seed',
   'VolumeMount.SeedMode',
   'Job.OneOffMode',

@@ -169,6 +169,21 @@ export async function checkPrivateInputs(machine: ComposeMachine): Promise<void>
   await assert.rejects(other.compose('up'), /no basic auth credentials/);
 }
 
+export async function checkHooks(machine: ComposeMachine): Promise<void> {
+  const { define, compose, sh } = await deployer(machine, 'hooks');
+  const up = (hook: object, more: object = {}): Promise<string> => {
+    define({ hooked: { ...base, user: '1000', environment: { A: 'service' }, post_start: [hook], ...more } });
+    return compose('up', { PW: 'hunter2' });
+  };
+  const command = 'sh -c "sleep 1; echo $$(id -u) $$A >/seen"';
+  await assert.rejects(up({ command }, { domainname: 'x' }), /hooked: "domainname" is not supported/);
+  await assert.rejects(up({ command, privileged: true }), /allow_privileged = true/);
+
+  await up({ command, user: '0', environment: { A: '${PW}' } });
+  assert.equal(sh('hooked', 'cat /seen'), '0 hunter2');
+  await assert.rejects(up({ command: 'sh -c "exit 3"' }), /post_start command "sh" exited with code 3/);
+}
+
 export async function checkFullNode(machine: ComposeMachine): Promise<void> {
   const { define, compose, sh } = await deployer(machine, 'full');
   const { MemoryMB } = JSON.parse(await machine.ok('node status -self -json')).NodeResources.Memory;

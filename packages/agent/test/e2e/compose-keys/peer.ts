@@ -127,6 +127,7 @@ export async function compareContainers(machine: ComposeMachine): Promise<void> 
   );
   const theirs = { cwd: checkout(machine, 'theirs'), env };
   peer(machine, '--progress=quiet up -d', theirs);
+  peer(machine, '--progress=quiet stop hooked', theirs);
   const expected = await observe(machine);
   await checkPort(machine);
   peer(machine, 'down -v -t 0', theirs);
@@ -139,7 +140,9 @@ export async function compareContainers(machine: ComposeMachine): Promise<void> 
   if (isRecording) writeFileSync(recordingFile, `${JSON.stringify(recording, null, 2)}\n`);
   assert.deepEqual(recording, JSON.parse(readFileSync(recordingFile, 'utf8')));
 
-  await machine.ok('compose up', { cwd: checkout(machine, 'ours'), env });
+  const ours = { cwd: checkout(machine, 'ours'), env };
+  await machine.ok('compose up', ours);
+  await machine.ok('compose stop hooked', ours);
   assert.deepEqual((await observe(machine)).containers, expected.containers);
   await checkPort(machine);
 }

@@ -503,10 +503,22 @@ job "everything" {
         retries        = 5
       }
 
+      post_start {
+        command    = "/bin/warm"
+        user       = "www"
+        work_dir   = "/srv"
+        privileged = true
+        env        = { MODE = "fast" }
+      }
+
       pre_stop {
         command = "/bin/drain"
         args    = ["--wait"]
         timeout = "20s"
+      }
+
+      pre_stop {
+        command = "/bin/flush"
       }
 
       backup {

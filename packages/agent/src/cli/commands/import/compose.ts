@@ -6,6 +6,7 @@ import { hostname } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { AppError, shellQuote, UsageError } from '#base';
 import {
+  checkNoErrors,
   composeJobOf,
   composeNames,
   convertCompose,
@@ -23,8 +24,8 @@ export const command = defineCommand({
   usage: 'import compose [options] <file> [<override file>...]',
   help: `
 Converts a Compose file to a job file: services, ports, volumes, environment, health checks, configs, secrets and limits. Services
-still find each other by name. The command lists what behaves differently, every key that is left out, what the node must allow, and
-what to do before running the job.
+still find each other by name. The command lists what behaves differently, what the node must allow, and what to do before running
+the job. It rejects a key that would lose its effect, unless "x-serai-ignore" lists it.
 
 Named volumes remain the same Docker volumes. Environment values and secrets go to <job>.secrets.json instead of the job file.
 
@@ -67,6 +68,7 @@ use "serai compose up".`,
       allowEgress: flags.bool('open-internal-networks'),
       node: { hostname: flags.text('hostname') || hostname() },
     });
+    checkNoErrors(stack.findings);
     const { hcl, requirements, job: parsed } = composeJobOf(stack, context.cwd);
     const secretsPath = resolve(context.cwd, secretsFile);
     if (stack.secrets !== undefined && !flags.bool('force'))

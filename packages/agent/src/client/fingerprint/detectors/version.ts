@@ -25,6 +25,7 @@ export const versionFingerprinter: Fingerprinter = {
       'serai.version': options.version,
       [bootIdAttribute]: readBootId(),
       ...forPreviousRelease.nodeAttributes,
+      ...featureAttribute('taskCommands'),
       ...(!options.disableRemoteExec && featureAttribute('attach')),
     },
   }),

@@ -3,7 +3,7 @@
 
 import { AppError } from '#base';
 import type { TaskSetup } from '#drivers';
-import { keepsUser, optionDenyingUser, userPolicy } from '#model';
+import { containerAccount, elevatedCommandsOf, keepsUser, optionDenyingUser, userPolicy } from '#model';
 import { taskEnv } from '../../task/env-builder.ts';
 import type { TaskContext, TaskHook } from '../../task/task-hook.ts';
 import { resolveTaskUser } from './task-user.ts';
@@ -34,12 +34,15 @@ function checkUser(
   // QEMU confines its guest even where it has no sandbox of its own.
   const isSandboxed = driver.capabilities.fsIsolation === 'chroot' || task.Driver === 'qemu';
   const policy = userPolicy(options, { driver: task.Driver, isSandboxed });
-  const name = taskEnv(env, context).replace(task.User);
-  const option = optionDenyingUser(policy, name, user ?? undefined);
-  if (option !== undefined)
-    throw new AppError(
-      'denied',
-      `running as user "${name}" is disallowed: this client allows it ` +
-        `${option === 'user.denylist' ? 'without' : 'with'} that name in its option "${option}"`,
-    );
+  const check = (name: string, account?: Parameters<typeof optionDenyingUser>[2]): void => {
+    const option = optionDenyingUser(policy, name, account);
+    if (option !== undefined)
+      throw new AppError(
+        'denied',
+        `running as user "${name}" is disallowed: this client allows it ` +
+          `${option === 'user.denylist' ? 'without' : 'with'} that name in its option "${option}"`,
+      );
+  };
+  check(taskEnv(env, context).replace(task.User), user ?? undefined);
+  for (const { User } of elevatedCommandsOf(task)) if (User) check(containerAccount(User));
 }

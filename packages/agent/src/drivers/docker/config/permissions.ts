@@ -12,7 +12,7 @@ import {
   privateDockerModes as privateModes,
   safeLogDrivers,
 } from '#model';
-import type { TaskStart } from '../../contract.ts';
+import type { TaskExec, TaskStart } from '../../contract.ts';
 import type { DockerPluginConfig } from './plugin-config.ts';
 
 interface Request {
@@ -42,6 +42,11 @@ export function checkDockerPermissions(request: Request): void {
   checkNetwork(request);
   checkLogging(request);
   checkKernelSettings(request);
+}
+
+/** Checks a command for a running container against what this client allows. @throws AppError `denied` */
+export function checkExecPermissions({ container }: Pick<TaskExec, 'container'>, plugin: DockerPluginConfig): void {
+  if (container?.isPrivileged && !plugin.allow_privileged) deny(plugin, 'privileged commands', privilegedSetting);
 }
 
 /**

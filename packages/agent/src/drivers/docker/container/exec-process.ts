@@ -56,6 +56,7 @@ export async function openExec(
       ...(request.terminal ? { ConsoleSize: [request.terminal.rows, request.terminal.columns] } : {}),
       Cmd: request.command,
       ...(request.container && { User: request.container.user, WorkingDir: request.container.workDir }),
+      ...(request.container?.isPrivileged && { Privileged: true }),
       Env: Object.entries(request.env).map(([name, value]) => `${name}=${value}`),
     },
   });

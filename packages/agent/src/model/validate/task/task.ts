@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 // Validates a task. Whether its driver exists and accepts its configuration is checked elsewhere.
 
-import type { Task, TaskGroup } from '@serai/api';
+import type { Task, TaskCommand, TaskGroup } from '@serai/api';
 import { parseSignal } from '#base';
+import { maxTaskCommands, preStopsOf } from '../../task-commands.ts';
 import { type ErrorList, quote } from '../error-list.ts';
 import { hasNulCharacter } from '../path.ts';
 import { validateAffinities, validateConstraints } from '../placement.ts';
@@ -38,7 +39,8 @@ export function validateTask(errors: ErrorList, task: Task, group: TaskGroup): v
   validateMounts(errors, task, group);
   if (task.CSIPluginConfig) validateCsiPlugin(errors, task.CSIPluginConfig);
   validateLifecycle(errors, task);
-  validatePreStop(errors, task);
+  validateCommands(errors, task, 'post_start', task.PostStart ?? []);
+  validateCommands(errors, task, 'pre_stop', preStopsOf(task));
   validateHealthcheck(errors, task);
   validateBackup(errors, task, group);
   validateSignals(errors, task);
@@ -85,14 +87,30 @@ function validateHealthcheck(errors: ErrorList, { Healthcheck: timing, Driver: d
   );
 }
 
-function validatePreStop(errors: ErrorList, { PreStop: preStop, Driver: driver }: Task): void {
-  if (!preStop) return;
-  errors.addIf(preStop.Command === '', 'pre_stop must have a command');
-  errors.addIf(preStop.Timeout <= 0, 'pre_stop timeout must be greater than zero');
-  errors.addIf(
-    driver === 'qemu',
-    'pre_stop is not supported by the qemu driver, which cannot run commands in a task',
-  );
+function validateCommands(
+  errors: ErrorList,
+  { Driver: driver }: Task,
+  name: string,
+  commands: readonly TaskCommand[],
+): void {
+  errors.addIf(commands.length > maxTaskCommands, `a task can have at most ${maxTaskCommands} ${name} commands`);
+  for (const { Command, Timeout, Env, User, WorkDir, Privileged } of commands.slice(0, maxTaskCommands)) {
+    errors.addIf(Command === '', `${name} must have a command`);
+    errors.addIf(Timeout <= 0, `${name} timeout must be greater than zero`);
+    errors.addIf(
+      driver === 'qemu',
+      `${name} is not supported by the qemu driver, which cannot run commands in a task`,
+    );
+    errors.addIf(
+      driver !== 'docker' && Boolean(User || WorkDir || Privileged),
+      `${name} can have user, work_dir and privileged only with the docker driver`,
+    );
+    errors.addIf(Boolean(User?.includes('${')), `the user of ${name} can't have variables`);
+    errors.addIf(
+      Object.keys(Env ?? {}).some((variable) => !/^[^=\0]+$/.test(variable)),
+      `the env of ${name} has a name that is empty or contains "="`,
+    );
+  }
 }
 
 function validateLifecycle(errors: ErrorList, task: Task): void {

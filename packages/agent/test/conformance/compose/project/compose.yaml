@@ -124,7 +124,29 @@ services:
     command: sh -c "for name in server named cache linked server.renamed server.outer; do until busybox wget -qO- $$name 2>/dev/null; do sleep 1; done; done; echo end; sleep 999"
     networks: [back, outside]
     links: ["server:linked"]
-    depends_on: { server: { condition: service_healthy } }
+    depends_on: { server: { condition: service_healthy, restart: true } }
+  hooked:
+    <<: *base
+    labels: { probe: hooked }
+    command: sleep 999
+    environment: { A: service, B: service }
+    cpu_shares: 512
+    cpu_quota: 40000
+    cpu_period: 50000
+    post_start:
+      - command: sh -c "echo $$(id -u) $$PWD $$A $$B ${WORD} '$${A}' >/dev/shm/seen"
+        user: "1000"
+        working_dir: /tmp
+        environment: { A: "hook ${WORD}" }
+      - command: [sh, -c, "(cat /dev/shm/seen; echo $$A $$C; grep CapEff /proc/self/status) >/proc/1/fd/1"]
+        privileged: true
+        environment: [C=added]
+    pre_stop:
+      - command: sh -c "echo $$(id -u) $$PWD $$A >/dev/shm/last"
+        user: "1001"
+        working_dir: /bin
+        environment: { A: last }
+      - { command: sh -c "(cat /dev/shm/last; echo end) >/proc/1/fd/1", privileged: false }
   unscaled: { <<: *base, labels: { probe: unscaled }, scale: 0 }
   unreplicated: { <<: *base, labels: { probe: unreplicated }, deploy: { replicas: 0 } }
   unselected: { <<: *base, labels: { probe: unselected }, profiles: [debug] }

@@ -240,7 +240,7 @@ export const composeKeys: readonly ComposeKeyRule[] = [
     'only reserves a number of NVIDIA GPUs, which the scheduler chooses',
   ),
   warned(service('volumes_from'), 'shares only named volumes and paths'),
-  warned(service('volumes.[].volume.nocopy'), 'applies only to Docker volumes', 'false'),
+  warned(service('volumes.[].volume.nocopy'), 'works only for Docker volumes', 'false'),
   warned(service('volumes.[].volume.subpath'), 'makes that directory a volume of its own'),
   warned(top('volumes.*.labels'), 'applies only to Docker volumes'),
   warned(service('develop'), 'is left out: it is for "docker compose watch"'),

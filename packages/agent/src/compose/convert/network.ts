@@ -20,6 +20,7 @@ import {
 } from '../read/values.ts';
 import type { Finding } from './findings.ts';
 import { attribute, block, type HclNode } from './hcl.ts';
+import { rejection } from './key-warnings.ts';
 import type { ComposeService, ProjectContext, ServiceContext } from './service-context.ts';
 
 /** The number of aliases that a group in the cluster network can have. */
@@ -253,11 +254,12 @@ function portBlocks({ name, ports, network }: ComposeService, report: NetworkRep
   const onHost = network === 'host';
   const byHostPort = new Map<string, PublishedPort>();
   const labels = new Set<string>();
+  const reject = (problem: string) => report.findings.push(rejection({ ...report, serviceName: name }, 'ports', problem));
   for (const port of ports) {
     const { target, protocol } = port;
     const published = onHost ? target : port.published || undefined;
     if (!onHost && protocol === 'sctp') {
-      report.remark(`port ${target}/sctp is left out: only TCP and UDP can be published`);
+      reject(`port ${target}/sctp is not supported: only TCP and UDP can be published`);
       continue;
     }
     const hostNetwork = onHost ? undefined : hostNetworkOf(port, report);
@@ -266,8 +268,8 @@ function portBlocks({ name, ports, network }: ComposeService, report: NetworkRep
     const taken = byHostPort.get(key);
     if (taken?.target === target) taken.protocols.add(protocol);
     else if (taken)
-      report.remark(
-        `port ${published}:${target}/${protocol} is left out: ${published} already leads to ${taken.target}`,
+      reject(
+        `port ${published}:${target}/${protocol} is not supported, since ${published} already leads to ${taken.target}: publish another port`,
       );
     if (taken) continue;
     const base = `${name}_${target}${protocol === 'tcp' ? '' : `_${protocol}`}`.replace(/\W/g, '_');

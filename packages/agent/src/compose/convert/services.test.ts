@@ -177,7 +177,7 @@ test('a port is published only for the protocols and addresses that the file lis
   assert.deepEqual(published('8091:80', '8092:80'), ['default:8091:80/tcp', 'default:8092:80/tcp']);
   assert.deepEqual(published('80', '80/udp'), ['default:0:80/tcp', 'default:0:80/udp']);
   assert.deepEqual(published('9303:83/sctp'), []);
-  assert.match(convert({ a: { ports: ['9303:83/sctp'] } }).notes, /83\/sctp is left out/);
+  assert.match(convert({ a: { ports: ['9303:83/sctp'] } }).notes, /83\/sctp is not supported/);
   const { hostNetworks } = convert({ a: { ports: ['10.0.0.5:80:80'] } });
   assert.deepEqual([...hostNetworks], [['ip-10-0-0-5', '10.0.0.5/32']]);
 });

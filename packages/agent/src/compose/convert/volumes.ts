@@ -29,6 +29,7 @@ import {
   type YamlMapping,
 } from '../read/values.ts';
 import { attribute, block, type HclNode } from './hcl.ts';
+import { rejection } from './key-warnings.ts';
 import { legacyHostVolume } from './legacy.ts';
 import type { ComposeService, GroupVolume, ServiceContext } from './service-context.ts';
 import { externalLabelOf, isBorrowed, sharedVolumeOf } from './shared-volumes.ts';
@@ -132,7 +133,7 @@ function mountHostVolume(
   // Its volumes could be mistaken for those of another project.
   if (job.includes('--'))
     throw new AppError('invalid', `a project with host volumes cannot have "--" in its name: rename ${job}`);
-  if (options.includes('nocopy')) context.remark(`the option "nocopy" of ${target} is left out`);
+  if (options.includes('nocopy')) context.findings.push(rejection(context, 'nocopy', `"nocopy" of ${target} is not supported: a new host volume starts with the image's files, so remove those from the image`));
   const source = shared ?? `${job}--${label}`;
   const created = { name: `${namespace}/${source}`, source, isCreated: true };
   const place = legacyHostVolume(label, context) ?? created;

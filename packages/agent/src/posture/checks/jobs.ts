@@ -3,6 +3,7 @@
 
 import { isNamedLikeSecret, plainSecret, type Task } from '@serai/api';
 import { namesRuntimeSocket } from '#base';
+import { commandsOf } from '#model';
 import { driverOption, type SecurityCheck, stopJobCommand, type TaskInJob, taskCheck } from '../check.ts';
 
 const urlWithPassword = new RegExp(plainSecret.urlWithPassword);
@@ -59,7 +60,7 @@ export const jobChecks: readonly SecurityCheck[] = [
     title: 'No task runs privileged',
     why: 'it is root on its machine',
     find: taskCheck(
-      (placed) => /^(true|1|t)$/i.test(driverOption(placed, 'privileged')),
+      (placed) => /^(true|1|t)$/i.test(driverOption(placed, 'privileged')) || commandsOf(placed.task).some(({ Privileged }) => Privileged),
       ({ job }) => ({
         what: 'it runs a privileged container',
         fix: `${builtin('no-privileged')} && ${stopJobCommand(job)}`,

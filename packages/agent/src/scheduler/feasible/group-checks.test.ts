@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
+  featureAttribute,
   type Job,
   make,
   NetworkResource,
@@ -181,4 +182,16 @@ test("Nomad's client gets no group with a feature that it would ignore", () => {
   }
   const Networks = [make(NetworkResource, { Mode: 'cluster' })];
   assert.equal(refusal(mockNode(), mockTaskGroup({ Networks })), 'missing network cluster: it runs Nomad');
+});
+
+test('a node of the previous release runs only one plain pre_stop command', () => {
+  const command = { Command: 'x', Args: null, Timeout: 1e9 };
+  const old = mockNode();
+  const current = { ...old, Attributes: { ...old.Attributes, ...featureAttribute('taskCommands') } };
+  assert.equal(refusal(old, mockTaskGroup({ Tasks: [mockTask({ PreStop: command })] })), undefined);
+  for (const fields of [{ PostStart: [command] }, { PreStop: { ...command, User: 'www' } }]) {
+    const group = mockTaskGroup({ Tasks: [mockTask(fields)] });
+    assert.match(refusal(old, group) ?? '', /upgrade the node/);
+    assert.equal(refusal(current, group), undefined);
+  }
 });

@@ -6,7 +6,7 @@ import { AllocatedTaskResources, zero } from '@serai/api';
 import { AppError } from '#base';
 import { parseDockerTaskConfig } from '#model';
 import { containerCapabilities, defaultCapabilities } from './capabilities.ts';
-import { checkDockerPermissions } from './permissions.ts';
+import { checkDockerPermissions, checkExecPermissions } from './permissions.ts';
 import { parsePluginConfig } from './plugin-config.ts';
 
 const allocId = '1c3a8b9e-0000-4000-8000-000000000001';
@@ -150,4 +150,10 @@ test('client settings: omitted keys in a block get defaults, and errors include 
     [{ config: { endpoint: 'x' } }, /unknown key "config"/],
   ] as const)
     assert.throws(() => parsePluginConfig(config), message);
+});
+
+test('a privileged command needs allow_privileged', () => {
+  const request = { container: { user: '', workDir: '', isPrivileged: true } };
+  assert.throws(() => checkExecPermissions(request, parsePluginConfig({})), /allow_privileged = true/);
+  checkExecPermissions(request, parsePluginConfig({ allow_privileged: true }));
 });

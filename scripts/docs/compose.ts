@@ -11,7 +11,9 @@ function rowsOf(wanted: ComposeKeyRule['support']): string[][] {
     .filter(({ support }) => support === wanted)
     .map(({ paths, text, except = [] }) => [
       [...new Set(paths.map(shown))].join(', '),
-      except.length > 0 ? `${text} (${wanted === 'rejected' ? 'except' : 'no warning for'} ${except.map(shown).join(' or ')})` : text,
+      except.length > 0
+        ? `${text} (${wanted === 'rejected' ? 'except' : 'no warning for'} ${except.map(shown).join(' or ')})`
+        : text,
     ]);
 }
 

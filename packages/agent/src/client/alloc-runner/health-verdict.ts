@@ -85,7 +85,9 @@ export function healthVerdict({ policy, tasks, checks, nowMs, beganMs }: HealthI
     const reason = `Task did not complete by healthy_deadline of ${formatDuration(policy.deadlineNs)}`;
     return nowMs >= deadlineMs ? { kind: 'unhealthy', reason } : { kind: 'unknown', againAtMs: deadlineMs };
   }
-  const up = lasting.every(({ state, isAlive }) => state.State === 'running' && isAlive !== false && !state.PendingPostStarts);
+  const up = lasting.every(
+    ({ state, isAlive }) => state.State === 'running' && isAlive !== false && !state.PendingPostStarts,
+  );
   const passing = checks.every(({ healthySinceMs }) => healthySinceMs !== undefined);
   const sinceMs = [
     ...lasting.map(({ state }) => Date.parse(state.StartedAt)),

@@ -17,7 +17,11 @@ async function start(t: TestContext, fields: Partial<Task>, options: Record<stri
   const group = { Update: mockUpdate({ MinHealthyTime: second }) };
   const alloc = { ...fakeAlloc([fakeTask('web', fields)], { group }), DeploymentID: 'd' };
   bench.server.put(alloc);
-  const execs = () => bench.tasks.started.flatMap((task) => task.execs);
+  const seen = new Set<ReturnType<typeof bench.tasks.of>>();
+  const execs = () => {
+    if (bench.tasks.started.length > seen.size) seen.add(bench.tasks.of('web'));
+    return [...seen].flatMap((task) => task.execs);
+  };
   return {
     bench,
     alloc,
@@ -51,7 +55,9 @@ test('a task is healthy only after its post_start commands, which an agent resta
 });
 
 test('a failing post_start command fails the task, and the next one does not run', async (t) => {
-  const { bench, alloc, ran, events, finish } = await start(t, { PostStart: [command('one'), command('two')] });
+  const { bench, alloc, ran, events, finish } = await start(t, {
+    PostStart: [command('one'), command('two')],
+  });
   await finish(1, 3);
   await bench.untilStatus(alloc.ID, 'failed');
   assert.match(events(), /post_start command \\"one\\" exited with code 3/);

@@ -37,7 +37,10 @@ type CommandOutcome =
 export async function runTaskCommand(
   command: TaskCommand,
   deps: CommandDependencies,
-  { signal, maxKillTimeoutMs = Infinity }: { readonly signal: AbortSignal; readonly maxKillTimeoutMs?: number },
+  {
+    signal,
+    maxKillTimeoutMs = Infinity,
+  }: { readonly signal: AbortSignal; readonly maxKillTimeoutMs?: number },
 ): Promise<CommandOutcome> {
   const timeoutMs = Math.min(command.Timeout / 1e6, maxKillTimeoutMs);
   const late = new AbortController();
@@ -103,10 +106,14 @@ export class PostStart {
     const signal = AbortSignal.any([this.#ended.signal, requests.signal]);
     for (const [at, command] of commands.entries()) {
       if (signal.aborted) return;
-      machine.publish(taskEvents.hookMessage(`Running post_start command ${JSON.stringify(command.Command)}`));
+      machine.publish(
+        taskEvents.hookMessage(`Running post_start command ${JSON.stringify(command.Command)}`),
+      );
       const outcome = await runTaskCommand(command, this.#deps, { signal });
       if (outcome.kind === 'failed') {
-        const problem = outcome.output ? `${outcome.problem}; ${await saveOutput(outcome.output)}` : outcome.problem;
+        const problem = outcome.output
+          ? `${outcome.problem}; ${await saveOutput(outcome.output)}`
+          : outcome.problem;
         if (signal.aborted) return;
         if (isRequired) fail(`post_start ${problem}`);
         else machine.publish(taskEvents.hookFailed('post_start', problem));

@@ -122,7 +122,10 @@ export class TaskStop {
       if (requests.detached || !process.attached) return;
       machine.add(taskEvents.runningPreStop(command.Command, isResumable));
       await machine.changed({ urgent: true });
-      const outcome = await runTaskCommand(command, this.#deps, { signal: requests.detachSignal, maxKillTimeoutMs });
+      const outcome = await runTaskCommand(command, this.#deps, {
+        signal: requests.detachSignal,
+        maxKillTimeoutMs,
+      });
       if (outcome.kind === 'failed') machine.publish(taskEvents.hookFailed('pre_stop', outcome.problem));
       if (outcome.kind !== 'done') return;
     }

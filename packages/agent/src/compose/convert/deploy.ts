@@ -37,7 +37,11 @@ export function composeJobType(
 }
 
 /** Returns the constraints and spreads for a Compose service's `deploy.placement`. */
-export function groupPlacement({ name: serviceName, section }: ComposeService, { file, findings }: ProjectContext, remark: (text: string) => void): HclNode[] {
+export function groupPlacement(
+  { name: serviceName, section }: ComposeService,
+  { file, findings }: ProjectContext,
+  remark: (text: string) => void,
+): HclNode[] {
   const { constraints, preferences, max_replicas_per_node } = mappingOf(
     mappingOf(section['deploy'])['placement'],
   );

@@ -35,7 +35,10 @@ export function hookBlocks(
   return Object.entries(timeouts).flatMap(([key, timeoutNs]) =>
     hooksIn(section, key).map((hook, at) => {
       const hookIn = (own: YamlMapping): YamlMapping => hooksIn(own, key)[at] ?? {};
-      const [command, ...args] = environment.conceal((own) => commandWords(hookIn(own)['command']), undefined);
+      const [command, ...args] = environment.conceal(
+        (own) => commandWords(hookIn(own)['command']),
+        undefined,
+      );
       if (!command)
         throw new AppError('invalid', `hook ${at + 1} of "${key}" has no command: write "- command: …"`);
       const variables = Object.entries(keyValuePairs(hook['environment'])).flatMap(([name, value]) => {

@@ -41,7 +41,10 @@ const warned = (paths: readonly string[], text: string, ...except: string[]): Co
   except,
 });
 
-const rejected = (...rule: Parameters<typeof warned>): ComposeKeyRule => ({ ...warned(...rule), support: 'rejected' });
+const rejected = (...rule: Parameters<typeof warned>): ComposeKeyRule => ({
+  ...warned(...rule),
+  support: 'rejected',
+});
 
 /** Whether a `memswap_limit` allows no swap, or has no limit on memory to add to. */
 function allowsNoSwap(value: unknown, { mem_limit, deploy }: YamlMapping): boolean {
@@ -160,7 +163,9 @@ export const composeKeys: readonly ComposeKeyRule[] = [
     'The order of a release. A service that must complete has an hour',
   ),
   honored(
-    ['post_start', 'pre_stop'].flatMap((key) => service(`${key}.[].{command,user,privileged,working_dir,environment}`)),
+    ['post_start', 'pre_stop'].flatMap((key) =>
+      service(`${key}.[].{command,user,privileged,working_dir,environment}`),
+    ),
     'See [hooks](#hooks)',
   ),
   honored(
@@ -200,20 +205,46 @@ export const composeKeys: readonly ComposeKeyRule[] = [
     'Store its item yourself, with `var put -out=none` or `var patch -out=none`',
   ),
 
-  rejected(service('pre_start'), 'run the command in a service of its own, and wait for it with "condition: service_completed_successfully"'),
+  rejected(
+    service('pre_start'),
+    'run the command in a service of its own, and wait for it with "condition: service_completed_successfully"',
+  ),
   rejected(service('models provider'), "nodes don't run Docker's plugins, so run it as a service"),
   rejected(service('use_api_socket'), "mount Docker's socket instead", 'false'),
-  rejected(service('cpu_rt_period cpu_rt_runtime'), 'tasks get no real-time scheduling, so use "cpuset" or "cpu_shares"', '0'),
+  rejected(
+    service('cpu_rt_period cpu_rt_runtime'),
+    'tasks get no real-time scheduling, so use "cpuset" or "cpu_shares"',
+    '0',
+  ),
   {
-    ...rejected(service('memswap_limit'), 'a service with a memory limit does not swap, so set both limits to the same size', '0'),
+    ...rejected(
+      service('memswap_limit'),
+      'a service with a memory limit does not swap, so set both limits to the same size',
+      '0',
+    ),
     isHarmless: allowsNoSwap,
   },
-  rejected(service('blkio_config cgroup_parent oom_kill_disable'), 'the node manages the cgroup, so limit the service with "mem_limit" and "cpus"', 'false'),
+  rejected(
+    service('blkio_config cgroup_parent oom_kill_disable'),
+    'the node manages the cgroup, so limit the service with "mem_limit" and "cpus"',
+    'false',
+  ),
   rejected(service('device_cgroup_rules'), 'name each device in "devices"'),
-  rejected(service('deploy.resources.reservations.generic_resources'), 'use "gpus", or a placement rule with node.labels'),
-  rejected(service('build.{privileged,entitlements}'), 'build the image yourself, and name it in "image"', 'false'),
+  rejected(
+    service('deploy.resources.reservations.generic_resources'),
+    'use "gpus", or a placement rule with node.labels',
+  ),
+  rejected(
+    service('build.{privileged,entitlements}'),
+    'build the image yourself, and name it in "image"',
+    'false',
+  ),
   rejected(service('volumes.[].image'), "copy the files into the service's image"),
-  rejected(service('volumes.[].bind.recursive'), 'a bind mount includes the mounts below it, so mount a narrower path', 'enabled'),
+  rejected(
+    service('volumes.[].bind.recursive'),
+    'a bind mount includes the mounts below it, so mount a narrower path',
+    'enabled',
+  ),
   rejected(service('domainname'), 'write the full name in "hostname"'),
   rejected(
     [
@@ -223,16 +254,35 @@ export const composeKeys: readonly ComposeKeyRule[] = [
     'the cluster assigns addresses, so use the names of services',
   ),
   rejected(top('networks.*.ipam.driver'), 'the cluster assigns addresses', 'default'),
-  rejected(service('networks.*.{interface_name,driver_opts}'), 'a service has one interface for all networks, which "sysctls" can configure'),
+  rejected(
+    service('networks.*.{interface_name,driver_opts}'),
+    'a service has one interface for all networks, which "sysctls" can configure',
+  ),
   rejected(service('external_links'), 'share a network with the other project, and use its names'),
-  rejected(top('networks.*.driver'), 'services use the cluster network, so publish "ports" or use "network_mode: host"', 'bridge', 'overlay'),
+  rejected(
+    top('networks.*.driver'),
+    'services use the cluster network, so publish "ports" or use "network_mode: host"',
+    'bridge',
+    'overlay',
+  ),
   {
-    ...rejected(top('networks.*.driver_opts'), "services use the cluster network, so only host_binding_ipv4 applies, and a bridge's name and MTU are ignored"),
-    isHarmless: (options) => Object.entries(stringMap(options)).every((option) => harmlessNetworkOption.test(option.join('='))),
+    ...rejected(
+      top('networks.*.driver_opts'),
+      "services use the cluster network, so only host_binding_ipv4 applies, and a bridge's name and MTU are ignored",
+    ),
+    isHarmless: (options) =>
+      Object.entries(stringMap(options)).every((option) => harmlessNetworkOption.test(option.join('='))),
   },
   rejected(top('networks.*.enable_ipv4'), 'the cluster network uses IPv4', 'true'),
-  rejected(top('networks.*.enable_ipv6'), 'the cluster network uses IPv4, so use "network_mode: host" for IPv6', 'false'),
-  rejected(top('secrets.*.{driver,driver_opts,template_driver} configs.*.template_driver'), 'give the final content in a "file" or an "environment" variable'),
+  rejected(
+    top('networks.*.enable_ipv6'),
+    'the cluster network uses IPv4, so use "network_mode: host" for IPv6',
+    'false',
+  ),
+  rejected(
+    top('secrets.*.{driver,driver_opts,template_driver} configs.*.template_driver'),
+    'give the final content in a "file" or an "environment" variable',
+  ),
 
   warned(service('storage_opt'), "works only if the node's storage driver supports it"),
   warned(
@@ -258,7 +308,10 @@ export const composeKeys: readonly ComposeKeyRule[] = [
   ),
   warned(service('build.secrets.[].{uid,gid,mode}'), 'is left out: set it in the Dockerfile'),
   warned(service('depends_on.*.required'), 'is left out: a service that is selected must start', 'true'),
-  warned(service('networks.*.{priority,gw_priority}'), 'is left out: a service has one interface for all networks'),
+  warned(
+    service('networks.*.{priority,gw_priority}'),
+    'is left out: a service has one interface for all networks',
+  ),
   warned(service('ports.[].mode'), "is left out: a port is published on its service's node", 'host'),
   warned(top('networks.*.attachable'), 'is left out: services use the cluster network', 'false'),
   warned(
@@ -278,5 +331,7 @@ export const composeKeys: readonly ComposeKeyRule[] = [
 
 /** The keys of a service that the job has nothing of, going by the rules above. */
 export const omittedKeys: readonly string[] = composeKeys
-  .flatMap(({ paths, support, text }) => (support === 'rejected' || text.startsWith('is left out') ? paths : []))
+  .flatMap(({ paths, support, text }) =>
+    support === 'rejected' || text.startsWith('is left out') ? paths : [],
+  )
   .filter((path) => path.startsWith('services.'));

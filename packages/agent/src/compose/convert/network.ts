@@ -254,7 +254,8 @@ function portBlocks({ name, ports, network }: ComposeService, report: NetworkRep
   const onHost = network === 'host';
   const byHostPort = new Map<string, PublishedPort>();
   const labels = new Set<string>();
-  const reject = (problem: string) => report.findings.push(rejection({ ...report, serviceName: name }, 'ports', problem));
+  const reject = (problem: string) =>
+    report.findings.push(rejection({ ...report, serviceName: name }, 'ports', problem));
   for (const port of ports) {
     const { target, protocol } = port;
     const published = onHost ? target : port.published || undefined;

@@ -252,10 +252,15 @@ function processOptions(service: YamlMapping, context: ServiceContext): HclNode[
 /** Returns the lower of the limits that `cpus` and `cpu_quota` set. */
 function cpuLimitOf(service: YamlMapping, cpus: number): HclNode[] {
   const periodUs = cpuSetting(service, 'cpu_period', 1_000, 1_000_000);
-  const quotas = [cpus * (periodUs ?? cpuPeriodUs), cpuSetting(service, 'cpu_quota', 1_000, 1e9) ?? 0].filter((us) => us > 0);
+  const quotas = [cpus * (periodUs ?? cpuPeriodUs), cpuSetting(service, 'cpu_quota', 1_000, 1e9) ?? 0].filter(
+    (us) => us > 0,
+  );
   return [
     ...attribute('cpu_cfs_period', periodUs),
-    ...attribute('cpu_cfs_quota', quotas.length > 0 ? Math.max(1_000, Math.round(Math.min(...quotas))) : undefined),
+    ...attribute(
+      'cpu_cfs_quota',
+      quotas.length > 0 ? Math.max(1_000, Math.round(Math.min(...quotas))) : undefined,
+    ),
   ];
 }
 
@@ -348,8 +353,14 @@ function resourcesOf(service: YamlMapping, context: ServiceContext): HclNode[] {
   const cpus = numberOf(reservations['cpus']);
   const shares = cpuSetting(service, 'cpu_shares', 1, 262_144);
   // A container's weight is the MHz that it reserves, so no service can outweigh others without reserving more.
-  const asked = [cpus === undefined ? [] : cpus * cpuMhz, shares ? (shares / defaultCpuShares) * defaultCpuMhz : []].flat();
-  const cpu = attribute('cpu', asked.length === 0 ? defaultCpuMhz : Math.max(1, Math.round(Math.max(...asked))));
+  const asked = [
+    cpus === undefined ? [] : cpus * cpuMhz,
+    shares ? (shares / defaultCpuShares) * defaultCpuMhz : [],
+  ].flat();
+  const cpu = attribute(
+    'cpu',
+    asked.length === 0 ? defaultCpuMhz : Math.max(1, Math.round(Math.max(...asked))),
+  );
   const megabytes = (value: unknown): number => {
     const mb = Math.ceil((sizeInBytes(value, 'its memory') ?? 0) / 2 ** 20);
     return mb > 0 ? Math.max(10, mb) : 0;

@@ -94,7 +94,10 @@ test('every key that is not converted is reported, at any depth', () => {
   const result = convert({ a }, top);
   assert.deepEqual(keysOf(result, 'difference'), ['deploy.rollback_config', 'models', 'ports.mode']);
   assert.deepEqual(keysOf(result, 'error'), ['future_key', 'networks.n.driver', 'networks.n.ipv4_address']);
-  assert.match(result.notes, /^a: "future_key" is unknown: .* add "x-serai-ignore: \[future_key\]" to the service$/m);
+  assert.match(
+    result.notes,
+    /^a: "future_key" is unknown: .* add "x-serai-ignore: \[future_key\]" to the service$/m,
+  );
 
   const acknowledged = convert(
     { a: { ...a, 'x-serai-ignore': ['future_key', 'address'] }, b: { future_key: 1, pid: 'service:a' } },
@@ -131,12 +134,25 @@ test('the CPU keys set a limit and a weight', () => {
 });
 
 test('hooks become commands of the task, without their values', () => {
-  const hook = { command: 'login ${PW}', user: 0, privileged: true, working_dir: '/w', environment: ['A=hunter2'] };
+  const hook = {
+    command: 'login ${PW}',
+    user: 0,
+    privileged: true,
+    working_dir: '/w',
+    environment: ['A=hunter2'],
+  };
   const a = { post_start: [hook], pre_stop: [{ command: ['one'] }, { command: 'two $$HOME' }] };
   const { tasks, hcl, spans, fixedVariables } = convert({ a }, {}, { variables: { PW: 'hunter3' } });
   assert.partialDeepStrictEqual(tasks[0], {
     PostStart: [
-      { Command: 'login', Args: ['${COMPOSE_SECRET}'], User: '0', Privileged: true, WorkDir: '/w', Env: { A: '${COMPOSE_SECRET_2}' } },
+      {
+        Command: 'login',
+        Args: ['${COMPOSE_SECRET}'],
+        User: '0',
+        Privileged: true,
+        WorkDir: '/w',
+        Env: { A: '${COMPOSE_SECRET_2}' },
+      },
     ],
     PreStop: { Command: 'one' },
     LaterPreStops: [{ Command: 'two', Args: ['$HOME'] }],

@@ -148,7 +148,10 @@ export function convertStack(
   const groups = services
     .filter(({ name, group }) => name === group)
     .map((each) => groupBlock(each, context));
-  const ofKeys = keyFindings(file, services.map(({ name }) => name));
+  const ofKeys = keyFindings(
+    file,
+    services.map(({ name }) => name),
+  );
   const head = [...attribute('type', context.type), ...attribute('meta', jobMetaOf(context))];
   const builds = new Map(services.flatMap(({ name, build }) => (build ? [[name, build] as const] : [])));
   return {

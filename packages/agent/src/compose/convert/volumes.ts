@@ -133,7 +133,14 @@ function mountHostVolume(
   // Its volumes could be mistaken for those of another project.
   if (job.includes('--'))
     throw new AppError('invalid', `a project with host volumes cannot have "--" in its name: rename ${job}`);
-  if (options.includes('nocopy')) context.findings.push(rejection(context, 'nocopy', `"nocopy" of ${target} is not supported: a new host volume starts with the image's files, so remove those from the image`));
+  if (options.includes('nocopy'))
+    context.findings.push(
+      rejection(
+        context,
+        'nocopy',
+        `"nocopy" of ${target} is not supported: a new host volume starts with the image's files, so remove those from the image`,
+      ),
+    );
   const source = shared ?? `${job}--${label}`;
   const created = { name: `${namespace}/${source}`, source, isCreated: true };
   const place = legacyHostVolume(label, context) ?? created;

@@ -27,7 +27,11 @@ import type {
 } from '../contract.ts';
 import type { DriverDependencies, DriverFactory } from '../driver-factory.ts';
 import { containerCapabilities } from './config/capabilities.ts';
-import { checkDockerPermissions, checkExecPermissions, pluginWithoutHostAccess } from './config/permissions.ts';
+import {
+  checkDockerPermissions,
+  checkExecPermissions,
+  pluginWithoutHostAccess,
+} from './config/permissions.ts';
 import { type DockerPluginConfig, parsePluginConfig } from './config/plugin-config.ts';
 import { startAttached } from './container/attached-start.ts';
 import { repeaterPath, withCheckRepeater } from './container/check-repeater.ts';

@@ -123,7 +123,9 @@ export const taskSpec: BlockSpec = blockSpec(Task, {
   },
   finish: (given) => {
     const [PreStop, ...later] = (given['LaterPreStops'] ?? []) as readonly unknown[];
-    const fields = PreStop ? { ...given, PreStop, LaterPreStops: later.length > 0 ? later : undefined } : given;
+    const fields = PreStop
+      ? { ...given, PreStop, LaterPreStops: later.length > 0 ? later : undefined }
+      : given;
     const identities = (given['Identities'] ?? []) as readonly Record<string, unknown>[];
     const main = identities.find((identity) => (identity['Name'] ?? 'default') === 'default');
     if (!main) return fields;

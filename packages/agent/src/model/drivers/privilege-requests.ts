@@ -34,7 +34,8 @@ type Request = Omit<PrivilegeRequest, 'driver'>;
  * known only on the client, such as `${node.datacenter}`, are skipped. Without a namespace, host paths ask for all of them.
  */
 export function privilegeRequests(
-  task: Pick<Task, 'Driver' | 'Config'> & Partial<Pick<Task, 'User' | 'Name' | 'Resources' | 'PostStart' | 'PreStop' | 'LaterPreStops'>>,
+  task: Pick<Task, 'Driver' | 'Config'> &
+    Partial<Pick<Task, 'User' | 'Name' | 'Resources' | 'PostStart' | 'PreStop' | 'LaterPreStops'>>,
   group: ConfiguredGroup = {},
   namespace = '',
 ): PrivilegeRequest[] {
@@ -94,7 +95,9 @@ function containerRequests(
 function commandRequests(task: RequestingTask): Request[] {
   if (!commandsOf(task).some(({ Privileged }) => Privileged)) return [];
   const isAllowed = isOn('driver.docker.privileged.enabled');
-  return [{ description: 'a privileged post_start or pre_stop command', setting: privilegedSetting, isAllowed }];
+  return [
+    { description: 'a privileged post_start or pre_stop command', setting: privilegedSetting, isAllowed },
+  ];
 }
 
 /** A Podman task asks for what the equivalent Docker task would, and for its own options. */

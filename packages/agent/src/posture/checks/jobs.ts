@@ -60,7 +60,9 @@ export const jobChecks: readonly SecurityCheck[] = [
     title: 'No task runs privileged',
     why: 'it is root on its machine',
     find: taskCheck(
-      (placed) => /^(true|1|t)$/i.test(driverOption(placed, 'privileged')) || commandsOf(placed.task).some(({ Privileged }) => Privileged),
+      (placed) =>
+        /^(true|1|t)$/i.test(driverOption(placed, 'privileged')) ||
+        commandsOf(placed.task).some(({ Privileged }) => Privileged),
       ({ job }) => ({
         what: 'it runs a privileged container',
         fix: `${builtin('no-privileged')} && ${stopJobCommand(job)}`,

@@ -107,7 +107,11 @@ function featureChecks({ OneOffMode }: Job, group: TaskGroup): readonly NodeChec
     Object.values(group.Volumes ?? {}).some(({ Create }) => Create) ||
     tasks.flatMap(dockerMountsOf).some((mount) => mountAccessMode(mount) !== '') ||
     tasks.some(({ VolumeMounts }) => VolumeMounts?.some(({ Seed }) => Seed));
-  return [...(needsSerai ? [notOnNomad] : []), ...(OneOffMode?.IsAttached ? [attaches] : []), ...(tasks.some(needsTaskCommands) ? [runsTaskCommands] : [])];
+  return [
+    ...(needsSerai ? [notOnNomad] : []),
+    ...(OneOffMode?.IsAttached ? [attaches] : []),
+    ...(tasks.some(needsTaskCommands) ? [runsTaskCommands] : []),
+  ];
 }
 
 /** Returns why a node can't run a group, regardless of its free resources, or undefined if it can. */

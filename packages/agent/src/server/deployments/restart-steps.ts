@@ -27,11 +27,12 @@ import {
   isServerTerminal,
   isTerminal,
   noTransition,
+  preStopsOf,
   replicatedVolume,
   ServingCount,
   spareReplicas,
   updateSurge,
-preStopsOf } from '#model';
+} from '#model';
 import { failingFirst } from '#scheduler';
 import { type StateReader, stopAllocs, type Tx, updateAllocDesiredTransition } from '#state';
 import type { Stamp } from '../core/stamp.ts';
@@ -271,8 +272,8 @@ function holdsUpTemplateRestarts(alloc: Allocation): boolean {
 
 /** Time for an allocation to stop and become healthy again, with a margin for the client to report it. */
 function restartTimeNs({ Update, ShutdownDelay, Tasks }: TaskGroup): number {
-  const stops = (Tasks ?? []).map(
-    (task) => preStopsOf(task).reduce((ns, { Timeout }) => ns + Timeout, task.ShutdownDelay + task.KillTimeout),
+  const stops = (Tasks ?? []).map((task) =>
+    preStopsOf(task).reduce((ns, { Timeout }) => ns + Timeout, task.ShutdownDelay + task.KillTimeout),
   );
   return (Update?.HealthyDeadline || 5 * minute) + (ShutdownDelay ?? 0) + Math.max(0, ...stops) + minute;
 }

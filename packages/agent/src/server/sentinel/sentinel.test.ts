@@ -56,7 +56,12 @@ test("a policy about a task's user or privileges also binds its commands", async
   const Policy = 'main = rule { all job.task_groups as g { all g.tasks as t { t.user is not "root" } } }';
   await write(cluster, { Name: 'users', Policy });
   const register = (last: object) => {
-    const PostStart = [{ User: 'www' }, last].map((each) => ({ Command: 'x', Args: null, Timeout: 1e9, ...each }));
+    const PostStart = [{ User: 'www' }, last].map((each) => ({
+      Command: 'x',
+      Args: null,
+      Timeout: 1e9,
+      ...each,
+    }));
     const Tasks = [mockTask({ Driver: 'docker', Config: { image: 'web:1' }, PostStart })];
     return cluster.register(mockJob({ TaskGroups: [mockTaskGroup({ Tasks })] }));
   };

@@ -108,7 +108,11 @@ function projectWith(path: string, value: unknown): object {
   };
   const b = { image: 'b', expose: [80], volumes: ['n:/volume'], secrets: ['n'], configs: ['n'] };
   const sources = { n: { environment: 'N' }, m: { environment: 'M' } };
-  const services = { a: { image: 'a', ...(path.endsWith('memswap_limit') && { mem_limit: '1g' }) }, b, c: { image: 'c', user: 'c', networks: ['n'] } };
+  const services = {
+    a: { image: 'a', ...(path.endsWith('memswap_limit') && { mem_limit: '1g' }) },
+    b,
+    c: { image: 'c', user: 'c', networks: ['n'] },
+  };
   return put(
     {
       services,

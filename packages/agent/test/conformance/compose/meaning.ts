@@ -186,7 +186,8 @@ function portDifferences(
     stack.findings
       .map((each) => each.text)
       .some(
-        (text) => text.startsWith(`${name}: `) && /"ports" are not published|port \S+ is not supported/.test(text),
+        (text) =>
+          text.startsWith(`${name}: `) && /"ports" are not published|port \S+ is not supported/.test(text),
       );
   return [
     ...open.filter((text) => !wanted.some((port) => port.text === text)).map((text) => `opens port ${text}`),

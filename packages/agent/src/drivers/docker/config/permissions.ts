@@ -45,8 +45,12 @@ export function checkDockerPermissions(request: Request): void {
 }
 
 /** Checks a command for a running container against what this client allows. @throws AppError `denied` */
-export function checkExecPermissions({ container }: Pick<TaskExec, 'container'>, plugin: DockerPluginConfig): void {
-  if (container?.isPrivileged && !plugin.allow_privileged) deny(plugin, 'privileged commands', privilegedSetting);
+export function checkExecPermissions(
+  { container }: Pick<TaskExec, 'container'>,
+  plugin: DockerPluginConfig,
+): void {
+  if (container?.isPrivileged && !plugin.allow_privileged)
+    deny(plugin, 'privileged commands', privilegedSetting);
 }
 
 /**

@@ -93,7 +93,10 @@ function validateCommands(
   name: string,
   commands: readonly TaskCommand[],
 ): void {
-  errors.addIf(commands.length > maxTaskCommands, `a task can have at most ${maxTaskCommands} ${name} commands`);
+  errors.addIf(
+    commands.length > maxTaskCommands,
+    `a task can have at most ${maxTaskCommands} ${name} commands`,
+  );
   for (const { Command, Timeout, Env, User, WorkDir, Privileged } of commands.slice(0, maxTaskCommands)) {
     errors.addIf(Command === '', `${name} must have a command`);
     errors.addIf(Timeout <= 0, `${name} timeout must be greater than zero`);

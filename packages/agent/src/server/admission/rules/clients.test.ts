@@ -39,7 +39,10 @@ test('a privileged command needs a client that allows privileged containers', as
   const PreStop = { Command: 'x', Args: null, Timeout: 1e9, Privileged: true };
   const job = jobWith({ Driver: 'docker', Config: { image: 'x' }, PreStop });
   const { errors } = await check(t, [{ Drivers: { docker } }], job);
-  assert.match(errors.join(), /asks for a privileged post_start or pre_stop command.*allow_privileged = true/);
+  assert.match(
+    errors.join(),
+    /asks for a privileged post_start or pre_stop command.*allow_privileged = true/,
+  );
 });
 
 test('the error names the node that the job is constrained to', async (t) => {

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { second, type Task, type TaskCommand } from '@serai/api';
+import { make, RestartPolicy, second, type Task, type TaskCommand } from '@serai/api';
 import { ClientHarness, fakeAlloc, fakeTask, mockUpdate } from '#testing';
 
 const command = (Command: string, more: Partial<TaskCommand> = {}): TaskCommand => ({
@@ -17,11 +17,7 @@ async function start(t: TestContext, fields: Partial<Task>, options: Record<stri
   const group = { Update: mockUpdate({ MinHealthyTime: second }) };
   const alloc = { ...fakeAlloc([fakeTask('web', fields)], { group }), DeploymentID: 'd' };
   bench.server.put(alloc);
-  const seen = new Set<ReturnType<typeof bench.tasks.of>>();
-  const execs = () => {
-    if (bench.tasks.started.length > seen.size) seen.add(bench.tasks.of('web'));
-    return [...seen].flatMap((task) => task.execs);
-  };
+  const execs = () => [...bench.tasks.byId.values()].flatMap((task) => task.execs);
   return {
     bench,
     alloc,
@@ -65,7 +61,9 @@ test('a failing post_start command fails the task, and the next one does not run
 });
 
 test('after a crash, a post_start command that has succeeded before may fail', async (t) => {
-  const { bench, alloc, events, finish, isHealthy } = await start(t, { PostStart: [command('one')] });
+  const policy = make(RestartPolicy, { Attempts: 1, Interval: 60 * second, Mode: 'fail' });
+  const fields = { PostStart: [command('one')], RestartPolicy: policy };
+  const { bench, alloc, events, finish, isHealthy } = await start(t, fields);
   await finish(1);
   await bench.until(() => isHealthy() === true);
   bench.tasks.exit('web', 1);

@@ -139,7 +139,7 @@ services:
         working_dir: /tmp
         environment: { A: "hook ${WORD}" }
       - command: [sh, -c, "(cat /dev/shm/seen; echo $$A $$C; grep CapEff /proc/self/status) >/proc/1/fd/1"]
-        privileged: true
+        privileged: false # The tests' sandbox can't grant all capabilities.
         environment: [C=added]
     pre_stop:
       - command: sh -c "echo $$(id -u) $$PWD $$A >/dev/shm/last"

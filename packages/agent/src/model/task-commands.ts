@@ -21,7 +21,7 @@ export const commandsOf = (task: Commands): TaskCommand[] => [...(task.PostStart
 export const elevatedCommandsOf = (task: Commands): TaskCommand[] =>
   commandsOf(task).filter(({ User, Privileged }) => User || Privileged);
 
-/** Whether a task has more than one plain `pre_stop` command, which is all that Serai 0.6.0 knows. */
+/** Whether a task has more than one plain `pre_stop` command, which is all that the previous release knows. */
 export const needsTaskCommands = ({ PostStart, PreStop, LaterPreStops }: Commands): boolean =>
   Boolean(PostStart?.length || LaterPreStops?.length) ||
   Boolean(PreStop?.User || PreStop?.Privileged || PreStop?.WorkDir || PreStop?.Env);

@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { make, RestartPolicy, second, type Task, type TaskCommand } from '@serai/api';
-import { ClientHarness, fakeAlloc, fakeTask, mockUpdate } from '#testing';
+import { second, type Task, type TaskCommand } from '@serai/api';
+import { ClientHarness, fakeAlloc, fakeTask, mockUpdate, restartPolicy } from '#testing';
 
 const command = (Command: string, more: Partial<TaskCommand> = {}): TaskCommand => ({
   Command,
@@ -61,8 +61,7 @@ test('a failing post_start command fails the task, and the next one does not run
 });
 
 test('after a crash, a post_start command that has succeeded before may fail', async (t) => {
-  const policy = make(RestartPolicy, { Attempts: 1, Interval: 60 * second, Mode: 'fail' });
-  const fields = { PostStart: [command('one')], RestartPolicy: policy };
+  const fields = { PostStart: [command('one')], RestartPolicy: restartPolicy() };
   const { bench, alloc, events, finish, isHealthy } = await start(t, fields);
   await finish(1);
   await bench.until(() => isHealthy() === true);

@@ -3,7 +3,6 @@
 
 import { isNamedLikeSecret, plainSecret, type Task } from '@serai/api';
 import { namesRuntimeSocket } from '#base';
-import { commandsOf } from '#model';
 import { driverOption, type SecurityCheck, stopJobCommand, type TaskInJob, taskCheck } from '../check.ts';
 
 const urlWithPassword = new RegExp(plainSecret.urlWithPassword);
@@ -35,6 +34,9 @@ function secretIn({ Env, Config, Artifacts }: Task): string | undefined {
   return hasCredentials ? 'credentials are in an artifact block' : undefined;
 }
 
+const hasPrivilegedCommand = ({ PostStart, PreStop, LaterPreStops }: Task): boolean =>
+  [PostStart, PreStop, LaterPreStops].flat().some((command) => command?.Privileged);
+
 const builtin = (name: string): string => `serai sentinel apply -level hard-mandatory -builtin ${name}`;
 const hostNamespaces = (placed: TaskInJob): string[] =>
   ['pid', 'ipc'].filter((kind) => driverOption(placed, `${kind}_mode`) === 'host');
@@ -62,7 +64,7 @@ export const jobChecks: readonly SecurityCheck[] = [
     find: taskCheck(
       (placed) =>
         /^(true|1|t)$/i.test(driverOption(placed, 'privileged')) ||
-        commandsOf(placed.task).some(({ Privileged }) => Privileged),
+        hasPrivilegedCommand(placed.task),
       ({ job }) => ({
         what: 'it runs a privileged container',
         fix: `${builtin('no-privileged')} && ${stopJobCommand(job)}`,

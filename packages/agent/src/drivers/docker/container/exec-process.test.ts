@@ -24,6 +24,22 @@ test('a command keeps the agent from exiting, but a check repeater does not', as
   assert.deepEqual([await keepsAlive('true'), await keepsAlive(repeaterPath, 'true')], [true, false]);
 });
 
+test('a command is privileged only on request', async () => {
+  const asked: unknown[] = [];
+  const engine = {
+    read: async (...[, , , { body }]: [unknown, string, string, { body: { Privileged?: boolean } }]) => {
+      asked.push(body.Privileged);
+      return { Id: 'exec' };
+    },
+    upgrade: async () => ({ socket: new Socket(), head: Buffer.alloc(0) }),
+  } as unknown as EngineClient;
+  for (const isPrivileged of [false, true]) {
+    const request = { command: ['true'], env: {}, container: { isPrivileged } } as unknown as TaskExec;
+    await openExec('container', request, { engine, clock: new VirtualClock() });
+  }
+  assert.deepEqual(asked, [undefined, true]);
+});
+
 test('a daemon that hangs when a command ends causes no unhandled rejection, which would end the agent', async () => {
   const socket = new Socket();
   const asked = Promise.withResolvers();

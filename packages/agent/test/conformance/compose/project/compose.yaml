@@ -138,7 +138,7 @@ services:
         user: "1000"
         working_dir: /tmp
         environment: { A: "hook ${WORD}" }
-      - command: [sh, -c, "(cat /dev/shm/seen; echo $$A $$C; grep CapEff /proc/self/status) >/proc/1/fd/1"]
+      - command: [sh, -c, "(cat /dev/shm/seen; echo $$A $$C) >/proc/1/fd/1"]
         privileged: false # The tests' sandbox can't grant all capabilities.
         environment: [C=added]
     pre_stop:

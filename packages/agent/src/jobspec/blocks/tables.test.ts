@@ -73,7 +73,7 @@ const notWritten: Readonly<Record<string, readonly string[]>> = {
   ],
   TaskGroup: ['StoppedCount'],
   VolumeRequest: ['FromImage'],
-  Task: ['Identity'],
+  Task: ['Identity', 'PreStop'],
   Service: ['Namespace'],
   ServiceCheck: ['Header'],
   NetworkResource: ['ReservedPorts', 'DynamicPorts'],

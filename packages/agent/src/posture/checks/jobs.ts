@@ -63,8 +63,7 @@ export const jobChecks: readonly SecurityCheck[] = [
     why: 'it is root on its machine',
     find: taskCheck(
       (placed) =>
-        /^(true|1|t)$/i.test(driverOption(placed, 'privileged')) ||
-        hasPrivilegedCommand(placed.task),
+        /^(true|1|t)$/i.test(driverOption(placed, 'privileged')) || hasPrivilegedCommand(placed.task),
       ({ job }) => ({
         what: 'it runs a privileged container',
         fix: `${builtin('no-privileged')} && ${stopJobCommand(job)}`,

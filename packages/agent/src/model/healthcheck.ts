@@ -21,6 +21,8 @@ export const composeHealthyNs = 3 * second;
 export const composeStartNs = 5 * minute;
 /** Compose's default `stop_grace_period`, twice a task's default `kill_timeout`. */
 export const composeStopNs = 10 * second;
+/** The type of the task event that names the ports for which a new instance without a health check waits. */
+export const portWaitEventType = 'Waiting for port';
 /** Maximum number of times that a new task may crash during an update of a Compose project. Then the release fails. */
 const maxStartRestarts = 8;
 

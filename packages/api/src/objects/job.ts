@@ -677,7 +677,12 @@ export const DisconnectStrategy = struct('DisconnectStrategy', {
 export interface DisconnectStrategy extends Static<typeof DisconnectStrategy> {}
 
 /** A group's `depends_on` block: another group of the job, and `started`, `healthy` (the default) or `completed`. */
-export const GroupDependency = struct('GroupDependency', { Name: str, Condition: opt(str) });
+export const GroupDependency = struct('GroupDependency', {
+  Name: str,
+  Condition: opt(str),
+  /** Whether the group restarts after a version of the job has replaced the other. */
+  Restart: opt(bool),
+});
 export interface GroupDependency extends Static<typeof GroupDependency> {}
 
 /** A task group: tasks that are placed together on one node. */
@@ -792,6 +797,8 @@ export const GroupRelease = struct('GroupRelease', {
   RecreateVersion: opt(uint),
   /** Whether their replacements start the same containers again. */
   IsRestart: opt(bool),
+  /** The dependencies that cause that restart, if it was not requested. */
+  RestartsAfter: opt(list(str)),
   /** Whether a Compose service has files for its volumes that no release has delivered yet. */
   HasNewSeeds: opt(bool),
   /** The job version that only changes other Compose services, and leaves this one out of its deployment. */

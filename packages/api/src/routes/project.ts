@@ -18,7 +18,7 @@ import {
   Project_Scale,
   ServiceRun,
 } from '../rpc/project.ts';
-import { bool, int, list, map, ptr, str, struct, uint } from '../schema.ts';
+import { bool, int, list, map, opt, ptr, str, struct, uint } from '../schema.ts';
 import { route, routeGroup } from './declare.ts';
 import { forward, found } from './forward.ts';
 import { body, jobBodyBytes, json, smallBodyBytes, sparseBody } from './route.ts';
@@ -82,10 +82,10 @@ export const projectRoutes = routeGroup('project', {
   control: forward({
     by: Project_Control,
     path: '/v1/project/:id/control',
-    request: body(struct('', { Action: str, Services: list(str) })),
+    request: body(struct('', { Action: str, Services: list(str), NoDeps: opt(bool) })),
     response: json(Operation),
     security: { bodyLimitBytes: smallBodyBytes },
-    args: ({ params, body }) => ({ JobID: params.id, Action: body.Action, Services: body.Services }),
+    args: ({ params, body }) => ({ ...body, JobID: params.id }),
     result: (reply) => reply.Operation,
   }),
   removeContainers: forward({

@@ -53,7 +53,14 @@ export const Project_Env = method('Project.Env', writes('read-job'), {
 });
 /** RPC that does `stop`, `start` or `restart` to services, or without any to all. */
 export const Project_Control = method('Project.Control', writes('submit-job'), {
-  request: struct('ProjectControlRequest', { JobID: str, Action: str, Services: list(str), ...writeRequest }),
+  request: struct('ProjectControlRequest', {
+    JobID: str,
+    Action: str,
+    Services: list(str),
+    /** Keeps a restart from the services that depend on these with `restart: true`. */
+    NoDeps: opt(bool),
+    ...writeRequest,
+  }),
   reply: OperationResponse,
 });
 /** RPC that removes the stopped containers of services, or without any of all. It returns the services that had some. */

@@ -311,12 +311,12 @@ test('a replacement that is stopped while waiting ends without running', async (
 
 test('an allocation that can not be set up fails with the reason, and is unhealthy in its deployment', async (t) => {
   const bench = await ClientHarness.create(t);
-  const alloc = fakeAlloc([fakeTask('secrets')], { alloc: { DeploymentID: 'd1' } });
+  const alloc = fakeAlloc([fakeTask('a/b')], { alloc: { DeploymentID: 'd1' } });
   bench.server.put(alloc);
   await bench.untilStatus(alloc.ID, 'failed');
   assert.equal(bench.server.last(alloc.ID)?.DeploymentStatus?.Healthy, false);
   assert.match(
-    bench.state(alloc.ID, 'secrets').Events?.at(-1)?.DisplayMessage ?? '',
+    bench.state(alloc.ID, 'a/b').Events?.at(-1)?.DisplayMessage ?? '',
     /failed to setup alloc: task name/,
   );
 });

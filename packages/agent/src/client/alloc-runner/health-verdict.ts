@@ -103,14 +103,10 @@ export function healthVerdict({ policy, tasks, checks, nowMs, beganMs }: HealthI
   const hooked = lasting.find(({ state }) => state.State === 'running' && state.PendingPostStarts);
   if (hooked) return { kind: 'unhealthy', reason: `post_start of ${hooked.name} did not finish in time` };
   const late = checks.find((check) => check.container && check.healthySinceMs === undefined)?.container;
-  const crashes =
-    late &&
-    crashLoopReason(
-      lasting.find(({ name }) => name === late.task),
-      nowMs,
-    );
-  if (crashes) return { kind: 'unhealthy', reason: crashes };
-  return { kind: 'unhealthy', reason: late ? failedCheckReason(late) : lateReason(policy, { up, passing }) };
+  const wait = checks.find((check) => check.wait && check.healthySinceMs === undefined)?.wait;
+  const lateTask = lasting.find(({ name }) => name === (late ?? wait)?.task);
+  const cause = crashLoopReason(lateTask, nowMs) ?? (late ? failedCheckReason(late) : wait?.reason);
+  return { kind: 'unhealthy', reason: cause ?? lateReason(policy, { up, passing }) };
 }
 
 function lateReason(policy: HealthPolicy, { up, passing }: { up: boolean; passing: boolean }): string {

@@ -37,6 +37,8 @@ export interface CheckHealth {
     /** After how long a container whose probes all fail at once is unhealthy. Infinity until its image has been read. */
     readonly allowedMs: number;
   };
+  /** Set for a container that has to accept a connection instead, with the cause and the fix if it never does. */
+  readonly wait?: { readonly task: string; readonly reason: string };
 }
 
 /** The clock, concurrency limit and task callbacks that a client needs to run one service health check periodically. */

@@ -5,6 +5,7 @@
 import { posix } from 'node:path';
 import type { Task, WorkloadIdentity } from '@serai/api';
 import type { TaskSetup } from '#drivers';
+import { taskDirName } from '#model';
 import { defaultIdentityName, workloadIdentityName } from '#secrets';
 import { resolveAllocPath } from '../task/alloc-path.ts';
 import { taskEnv } from '../task/env-builder.ts';
@@ -62,7 +63,7 @@ export async function heldIdentities(context: TaskContext, setup: TaskSetup): Pr
   const env = setup.envBeforeTemplates ?? setup.env;
   const read = async (identity: WorkloadIdentity): Promise<string> => {
     const { dir, path } = allocDir.resolve(
-      `${task.Name}/${fileOf(identity, context, taskEnv(env, context).replace)}`,
+      `${taskDirName(task.Name)}/${fileOf(identity, context, taskEnv(env, context).replace)}`,
     );
     return String(await dir.readFile(path, { maxBytes: maxIdentityFileBytes }));
   };
@@ -96,5 +97,5 @@ function fileOf(
     return name === defaultIdentityName ? 'secrets/nomad_token' : `secrets/nomad_${name}.jwt`;
   const visible = visiblePaths(paths, driver.capabilities.fsIsolation);
   const location = resolveAllocPath(replace(identity.Filepath), { taskName: task.Name, visible });
-  return posix.relative(`/${task.Name}`, `/${location}`);
+  return posix.relative(`/${taskDirName(task.Name)}`, `/${location}`);
 }

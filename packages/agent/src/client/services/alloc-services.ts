@@ -7,11 +7,12 @@ import type { KeyedSemaphore } from '#base';
 import { AppError, type Clock, type Logger, TaskSet } from '#base';
 import type { CheckOutcome } from '#checks';
 import type { DriverNetwork } from '#drivers';
-import { findTaskGroup, isAllocRestarting } from '#model';
+import { findTaskGroup, isAllocRestarting, portWaitEventType } from '#model';
 import { type CheckHealth, CheckRunner, type CheckRunnerDependencies } from '../checks/check-runner.ts';
 import { ContainerChecks } from '../checks/container/container-checks.ts';
 import { imageCheckOf, MirroredCheck } from '../checks/container/mirrored-check.ts';
 import type { CheckedContainer } from '../checks/container/monitor.ts';
+import { PortGates } from '../checks/container/port-gates.ts';
 import type { PlannedCheck } from '../checks/planned-check.ts';
 import type { ScriptRunner } from '../checks/probe.ts';
 import { withMeshRegistrations } from '../mesh/registrations.ts';
@@ -86,7 +87,7 @@ export interface ServedAlloc {
   readonly neverHasNetwork: (task: string) => string | undefined;
   readonly networkOf: (task: string) => Promise<DriverNetwork | string>;
   /** Adds an event to a task, or to all tasks if it is undefined. */
-  readonly emitEvent: (task: string | undefined, message: string) => void;
+  readonly emitEvent: (task: string | undefined, message: string, type?: string) => void;
   /** Called when a check has a new result. */
   readonly onCheck: () => void;
 }
@@ -107,6 +108,7 @@ export class AllocServices {
   readonly #work: TaskSet;
   readonly #networks: DriverNetworks;
   readonly #containers: ContainerChecks;
+  readonly #gates: PortGates;
   readonly #checks = new Map<string, CheckRunner | MirroredCheck>();
   /** The state that was last sent to the servers, by check ID. */
   readonly #reported = new Map<string, CheckReport>();
@@ -136,6 +138,14 @@ export class AllocServices {
       slots: () => dependencies.registry.slots.for(served.alloc().Namespace),
       isFrozen: () => served.isFrozen?.() === true,
       onChange: () => this.#onCheckResult(),
+    });
+    this.#gates = new PortGates({
+      clock: dependencies.clock,
+      work: this.#work,
+      alloc: served.alloc,
+      uncheckedSinceMs: (task) => this.#containers.uncheckedSinceMs(task),
+      onWait: (task, message) => served.emitEvent(task, message, portWaitEventType),
+      onOpen: () => this.#onCheckResult(),
     });
     this.#networks = new DriverNetworks({
       ...dependencies,
@@ -185,6 +195,7 @@ export class AllocServices {
       return;
     }
     this.#containers.evaluate();
+    this.#gates.evaluate(this.#planned.flatMap(({ checks }) => checks));
     if (this.#planned.length === 0 && !this.#offered) return;
     for (const { task } of this.#planned)
       if (task !== undefined) this.#networks.look(task, this.#served.startedMs(task));
@@ -198,7 +209,10 @@ export class AllocServices {
       name: each.registration.ServiceName,
       isPublished: publicationOf(each) !== undefined,
     });
-    const wanted = stage === 'draining' || stage === 'stopped' ? [] : this.#planned;
+    const wanted =
+      stage === 'draining' || stage === 'stopped'
+        ? []
+        : this.#planned.filter(({ task }) => !this.#gates.withholds(task));
     this.#handOver(wanted.filter((each) => each.obstacle === undefined && isServiceRegistered(input(each))));
     const isDraining = (each: PlannedService): boolean =>
       publicationOf(each) !== undefined &&
@@ -266,7 +280,7 @@ export class AllocServices {
       .map((check) =>
         isRestarting && this.#isStale(check) ? waiting : (this.#checks.get(check.id)?.health ?? waiting),
       )
-      .concat(this.#containers.health);
+      .concat(this.#containers.health, this.#gates.health);
   }
 
   /** Whether a check has no result for the current process, as after a restart during which its service stayed registered. */
@@ -446,8 +460,9 @@ export class AllocServices {
       await new Promise((resolve) => setImmediate(resolve));
       this.#hasNewResults = false;
       if (this.#work.signal.aborted) return;
-      this.#served.onCheck();
+      // A container that turns out to have no check must get its gate before its health is judged.
       this.evaluate();
+      this.#served.onCheck();
     });
   }
 

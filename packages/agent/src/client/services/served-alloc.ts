@@ -55,9 +55,9 @@ export function servedAlloc({ dir, tasks, ...rest }: ServedAllocDependencies): S
     },
     neverHasNetwork: (name) => tasks.get(name)?.neverHasNetwork,
     networkOf: async (name) => (await tasks.get(name)?.network()) ?? 'there is no such task',
-    emitEvent: (name, message) => {
+    emitEvent: (name, message, type) => {
       for (const task of name === undefined ? tasks.values() : targets(tasks, name))
-        task.addEvent(taskEvents.hookMessage(message));
+        task.addEvent(taskEvents.hookMessage(message, type));
     },
     isRecovering: (name) =>
       targets(tasks, name).some(({ view, isRunning }) => view.state === 'running' && !isRunning),

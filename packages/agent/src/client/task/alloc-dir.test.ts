@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { mkdir, mkdtemp, readdir, readFile, rm, stat, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { AppError, nullLogger, parseMountInfo, systemRandom } from '#base';
 import { FakeDriver } from '#testing';
@@ -115,10 +115,23 @@ test("payloads can be written only to the task's directory and the shared direct
     await assert.rejects(dir.writeLocalFile('web', path, Buffer.from('x')), AppError, path);
 });
 
-test('reserved task names and invalid IDs are rejected', async (t) => {
+test("no task's directories are the allocation's own, or another task's", async (t) => {
+  const { make, options } = await setUp(t);
+  const dir = make();
+  const names = ['alloc', 'secrets', 'tmp', 'local', 'private', '..', '.', '.artifact', '.task-alloc'];
+  await dir.build(names);
+  for (const name of names)
+    await dir.writeSecret(name, 'secrets/own', { data: Buffer.from(name), owner: undefined });
+  for (const name of names) assert.equal(await readFile(join(dir.secretsDir(name), 'own'), 'utf8'), name);
+  assert.equal((await readdir(dir.path)).length, names.length + 1);
+  assert.deepEqual(await readdir(dir.sharedDir), ['data', 'logs', 'tmp']);
+  assert.equal((await readdir(join(options.stateRoot, basename(dir.path)))).length, names.length);
+  assert.deepEqual(await readdir(options.allocRoot), [basename(dir.path)]);
+});
+
+test('invalid task names and IDs are rejected', async (t) => {
   const { make } = await setUp(t);
-  for (const name of ['alloc', 'secrets', 'tmp', 'local', 'private', '..', '.', '', 'a/b', '.hidden'])
-    await assert.rejects(make().build([name]), AppError, name);
+  for (const name of ['', 'a/b']) await assert.rejects(make().build([name]), AppError, name);
   for (const id of ['', '..', 'x', '../../../../../../../../../../../../etc'])
     assert.throws(() => make(id), AppError);
 });

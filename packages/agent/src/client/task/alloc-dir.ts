@@ -2,7 +2,7 @@
 // The directories of an allocation:
 //
 //   <alloc>/alloc/{data,logs,tmp}     shared between its tasks
-//   <alloc>/<task>/{local,secrets,tmp}
+//   <alloc>/<task>/{local,secrets,tmp}   see `taskDirName`
 //
 // Tasks write here, so nothing below is touched except through SafeDir. What tasks must not see (pipes, exit files)
 // is kept elsewhere, in the client's state directory.
@@ -19,12 +19,9 @@ import {
   wipeDirectory,
 } from '#base';
 import type { TaskDriver, TaskPaths } from '#drivers';
-import { confinedGid } from '#model';
+import { confinedGid, taskDirName, taskOfDir } from '#model';
 import { diskPaths, packDisk, unpackDisk } from './disk-archive.ts';
 import type { SecretsMounts } from './secrets-mounts.ts';
-
-/** Names that a task cannot have, because they are used in the allocation directory. */
-const reservedTaskNames: readonly string[] = ['alloc', 'tmp', 'secrets', 'local', 'private'];
 
 /** Only the agent can enter an allocation directory. Sandboxed tasks and containers reach their part of it by mounts. */
 const baseMode = 0o700;
@@ -56,7 +53,8 @@ const sharedDirs: readonly DirSpec[] = [
   { path: 'alloc/logs', mode: logMode },
 ];
 
-function taskDirs(name: string): DirSpec[] {
+function taskDirs(taskName: string): DirSpec[] {
+  const name = taskDirName(taskName);
   return [
     { path: name, mode: sharedMode },
     { path: `${name}/local`, mode: sharedMode },
@@ -112,8 +110,9 @@ export class AllocDir {
 
   /** Resolves a path of the allocation. A task's secrets directory may be a link to another location. */
   resolve(path: string): { readonly dir: SafeDir; readonly path: string } {
-    const [taskName = '', name, ...rest] = path.split('/');
-    const memoryDir = name === 'secrets' ? this.#sharedMemoryDir(taskName) : undefined;
+    const [top = '', name, ...rest] = path.split('/');
+    const taskName = name === 'secrets' ? taskOfDir(top) : undefined;
+    const memoryDir = taskName === undefined ? undefined : this.#sharedMemoryDir(taskName);
     return memoryDir === undefined
       ? { dir: this.files(), path }
       : { dir: new SafeDir(memoryDir), path: rest.join('/') };
@@ -182,7 +181,7 @@ export class AllocDir {
   ): Promise<void> {
     const { secrets, allocId } = this.#options;
     const { secretsDir } = this.taskPaths(taskName);
-    const path = `${allocId}/${taskName}/secrets`;
+    const path = `${allocId}/${taskDirName(taskName)}/secrets`;
     if (secrets?.isInMemory) {
       if (await secrets.isMounted(secretsDir)) return;
       await this.#wipeSecretsOnDisk(taskName);
@@ -199,7 +198,7 @@ export class AllocDir {
   async hasSecretsOnDisk(taskName: string): Promise<boolean> {
     const { secrets, allocId } = this.#options;
     if (await secrets?.isMounted(this.taskPaths(taskName).secretsDir)) return false;
-    return await this.#all.list(`${allocId}/${taskName}/secrets`, { maxEntries: 1 }).then(
+    return await this.#all.list(`${allocId}/${taskDirName(taskName)}/secrets`, { maxEntries: 1 }).then(
       (entries) => entries.length > 0,
       (error: unknown) => AppError.from(error).code === 'limit',
     );
@@ -207,14 +206,14 @@ export class AllocDir {
 
   async #wipeSecretsOnDisk(taskName: string): Promise<void> {
     if (await this.hasSecretsOnDisk(taskName))
-      await wipeDirectory(this.#all, `${this.#options.allocId}/${taskName}/secrets`);
+      await wipeDirectory(this.#all, `${this.#options.allocId}/${taskDirName(taskName)}/secrets`);
   }
 
   /** Returns `<task>/secrets` if it is the agent's link to an existing directory. A dangling link is removed. */
   async #keepLink(taskName: string): Promise<string | undefined> {
     const { secrets, allocId } = this.#options;
     if (!secrets?.sharedMemory) return undefined;
-    const path = `${taskName}/secrets`;
+    const path = `${taskDirName(taskName)}/secrets`;
     const target = await this.#all.readlink(`${allocId}/${path}`).catch(() => '');
     if (target !== secrets.sharedMemory.pathOf(allocId, taskName)) return undefined;
     if (secrets.sharedMemory.has(allocId, taskName)) return path;
@@ -267,8 +266,8 @@ export class AllocDir {
     checkTaskName(taskName);
     // A task can replace the contents of its directory, but not the directory itself.
     const memoryDir = this.#sharedMemoryDir(taskName);
-    const above = memoryDir === undefined ? join(this.path, taskName) : dirname(memoryDir);
-    await new SafeDir(above).setAttributes(memoryDir === undefined ? 'secrets' : taskName, {
+    const above = memoryDir === undefined ? join(this.path, taskDirName(taskName)) : dirname(memoryDir);
+    await new SafeDir(above).setAttributes(memoryDir === undefined ? 'secrets' : taskDirName(taskName), {
       owner: { uid: owner.uid, gid: owner.gid },
       mode: secretsMode,
     });
@@ -277,7 +276,7 @@ export class AllocDir {
   /** For a task that runs as its image's user: makes its directory private on the host and accessible in the container. */
   async giveToImage(taskName: string): Promise<void> {
     checkTaskName(taskName);
-    const path = `${this.#options.allocId}/${taskName}`;
+    const path = `${this.#options.allocId}/${taskDirName(taskName)}`;
     await this.#all.setAttributes(path, { mode: imageModes.task });
     await this.#all.setAttributes(`${path}/secrets`, { mode: imageModes.secrets });
   }
@@ -289,14 +288,14 @@ export class AllocDir {
 
   taskPaths(taskName: string): TaskPaths {
     checkTaskName(taskName);
-    const taskDir = join(this.path, taskName);
+    const taskDir = join(this.path, taskDirName(taskName));
     return {
       sharedDir: this.sharedDir,
       taskDir,
       localDir: join(taskDir, 'local'),
       secretsDir: join(taskDir, 'secrets'),
       logDir: join(this.path, 'alloc', 'logs'),
-      stateDir: join(this.#options.stateRoot, this.#options.allocId, taskName),
+      stateDir: join(this.#options.stateRoot, this.#options.allocId, taskDirName(taskName)),
     };
   }
 
@@ -319,7 +318,7 @@ export class AllocDir {
   ): Promise<void> {
     checkTaskName(taskName);
     const { data, owner } = secret;
-    const directory = this.resolve(`${taskName}/secrets`);
+    const directory = this.resolve(`${taskDirName(taskName)}/secrets`);
     const isOpen = !owner && (await directory.dir.stat(directory.path)).mode === imageModes.secrets;
     const options = {
       mode: isOpen ? 0o644 : 0o600,
@@ -328,10 +327,10 @@ export class AllocDir {
     const inside = confine(taskName, path, '.');
     const memoryDir = this.#sharedMemoryDir(taskName);
     const [dir, target] =
-      memoryDir !== undefined && inside.startsWith(`${taskName}/secrets/`)
-        ? ([new SafeDir(memoryDir), posix.relative(`${taskName}/secrets`, inside)] as const)
+      memoryDir !== undefined && inside.startsWith(`${taskDirName(taskName)}/secrets/`)
+        ? ([new SafeDir(memoryDir), posix.relative(`${taskDirName(taskName)}/secrets`, inside)] as const)
         : ([this.#all, `${this.#options.allocId}/${inside}`] as const);
-    if (posix.dirname(inside) !== `${taskName}/secrets`)
+    if (posix.dirname(inside) !== `${taskDirName(taskName)}/secrets`)
       await dir.mkdir(posix.dirname(target), { recursive: true, mode: 0o755 });
     if (secret.inPlace) await dir.overwriteFile(target, data, options);
     else await dir.writeFile(target, data, options);
@@ -341,7 +340,8 @@ export class AllocDir {
   async takeOver(previousId: string, taskNames: readonly string[]): Promise<void> {
     const id = this.#options.allocId;
     await this.#move(`${previousId}/alloc/data`, `${id}/alloc/data`);
-    for (const task of taskNames) await this.#move(`${previousId}/${task}/local`, `${id}/${task}/local`);
+    for (const task of taskNames)
+      await this.#move(`${previousId}/${taskDirName(task)}/local`, `${id}/${taskDirName(task)}/local`);
   }
 
   /** Replaces the ephemeral disk with an archive from another node. Returns the total file size in bytes. */
@@ -417,7 +417,7 @@ export class AllocDir {
 }
 
 function checkTaskName(name: string): void {
-  if (name === '' || name.includes('/') || name.startsWith('.') || reservedTaskNames.includes(name))
+  if (name === '' || name.includes('/'))
     throw new AppError('invalid', `task name ${JSON.stringify(name)} can't be used as a directory name`);
 }
 
@@ -426,8 +426,8 @@ function checkTaskName(name: string): void {
  * @throws AppError `invalid` if it is outside the task's and the shared directory
  */
 function confine(taskName: string, path: string, base: string): string {
-  const inside = posix.normalize(`${taskName}/${base}/${path}`);
-  if ([`${taskName}/`, 'alloc/'].some((start) => inside.startsWith(start))) return inside;
+  const inside = posix.normalize(`${taskDirName(taskName)}/${base}/${path}`);
+  if ([`${taskDirName(taskName)}/`, 'alloc/'].some((start) => inside.startsWith(start))) return inside;
   throw new AppError(
     'invalid',
     `${JSON.stringify(path)} is outside the task directory and the shared directory`,

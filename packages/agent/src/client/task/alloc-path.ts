@@ -3,6 +3,7 @@
 
 import { posix } from 'node:path';
 import { AppError } from '#base';
+import { taskDirName } from '#model';
 import type { VisiblePaths } from './env-builder.ts';
 import { followSharedMount } from './visible-paths.ts';
 
@@ -17,12 +18,14 @@ export function resolveAllocPath(
 ): string {
   const tops: readonly [string, string][] = [
     [visible.allocDir, 'alloc'],
-    [visible.taskDir, `${taskName}/local`],
-    [visible.secretsDir, `${taskName}/secrets`],
+    [visible.taskDir, `${taskDirName(taskName)}/local`],
+    [visible.secretsDir, `${taskDirName(taskName)}/secrets`],
   ];
   const top = tops.find(([seen]) => path === seen || path.startsWith(`${seen}/`));
-  const place = posix.normalize(top ? top[1] + path.slice(top[0].length) : `${taskName}/${path}`);
-  const inside = ['alloc', taskName].some((name) => `${place}/`.startsWith(`${name}/`));
+  const place = posix.normalize(
+    top ? top[1] + path.slice(top[0].length) : `${taskDirName(taskName)}/${path}`,
+  );
+  const inside = ['alloc', taskDirName(taskName)].some((name) => `${place}/`.startsWith(`${name}/`));
   if (!inside || path.includes('\0'))
     throw new AppError(
       'invalid',

@@ -12,6 +12,7 @@ import {
   tarHeader,
   tarPadding,
 } from '#base';
+import { taskDirName } from '#model';
 
 /**
  * Maximum number of files, directories and links in an ephemeral disk that is migrated. A disk with more is not
@@ -27,7 +28,7 @@ const containerDiskPaths = ['/alloc/data', '/local'];
  * Returns the paths of an ephemeral disk relative to the allocation directory: the shared data and each task's `local`.
  */
 export function diskPaths(taskNames: readonly string[]): readonly string[] {
-  return ['alloc/data', ...taskNames.map((name) => `${name}/local`)];
+  return ['alloc/data', ...taskNames.map((name) => `${taskDirName(name)}/local`)];
 }
 
 /** Streams an allocation's ephemeral disk as a tar archive. Devices, sockets and pipes are skipped. */

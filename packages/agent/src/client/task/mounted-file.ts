@@ -3,6 +3,7 @@
 
 import { posix } from 'node:path';
 import type { Task } from '@serai/api';
+import { taskDirName } from '#model';
 
 type MountingTask = Pick<Task, 'Name' | 'Config'>;
 
@@ -19,10 +20,10 @@ export function isMountedAlone(
   path: string,
   replace: (text: string) => string,
 ): boolean {
-  const file = posix.join(task.Name, path);
+  const file = posix.join(taskDirName(task.Name), path);
   return [task, ...(group.Tasks ?? [])].some(({ Name, Config }) =>
     mountSources(Config, replace).some(
-      (source) => !posix.isAbsolute(source) && posix.join(Name, source) === file,
+      (source) => !posix.isAbsolute(source) && posix.join(taskDirName(Name), source) === file,
     ),
   );
 }

@@ -7,6 +7,7 @@ import { existsSync, lstatSync } from 'node:fs';
 import { chmod, mkdir, readdir, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { AppError, type Logger, SafeDir } from '#base';
+import { taskDirName } from '#model';
 
 /** The `statfs` type of tmpfs. */
 const tmpfs = 0x01021994;
@@ -41,7 +42,7 @@ export class SharedMemorySecrets {
   }
 
   pathOf(allocId: string, taskName: string): string {
-    return join(this.#root, allocId, taskName);
+    return join(this.#root, allocId, taskDirName(taskName));
   }
 
   has(allocId: string, taskName: string): boolean {
@@ -62,7 +63,7 @@ export class SharedMemorySecrets {
       if (!this.#checkOwner()) throw new AppError('denied', `${this.#root} is not owned by the agent`);
       const root = new SafeDir(this.#root);
       await root.mkdir(allocId, { recursive: true, mode: 0o711 });
-      await root.mkdir(`${allocId}/${taskName}`, { recursive: true, mode: 0o700 });
+      await root.mkdir(`${allocId}/${taskDirName(taskName)}`, { recursive: true, mode: 0o700 });
       return true;
     } catch (error) {
       this.#isRefused = true;

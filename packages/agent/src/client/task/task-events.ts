@@ -170,8 +170,8 @@ export const taskEvents = {
       Details: { kill_reason: reason, fails_task: 'true' },
     }),
   unseeded: (message: string) => draft(unseededEventType, message, { Message: message }),
-  hookMessage: (message: string) =>
-    draft('Task hook message', message, { Message: message, Details: { message } }),
+  hookMessage: (message: string, type = 'Task hook message') =>
+    draft(type, message, { Message: message, Details: { message } }),
   runningPreStop: (command: string, once: boolean) => {
     const message = `Running pre_stop command ${JSON.stringify(command)}`;
     const Details = { message, ...(once && { pre_stop_once: 'true' }) };

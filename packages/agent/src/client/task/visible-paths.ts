@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
+
 import type { DriverCapabilities, TaskPaths } from '#drivers';
+import { taskDirName } from '#model';
 import type { VisiblePaths } from './env-builder.ts';
 
 /** Returns a task's directories as it sees them: host paths, or paths inside the root that its driver provides. */
@@ -20,6 +22,6 @@ export function visiblePaths(paths: TaskPaths, isolation: DriverCapabilities['fs
  * `path` is normalized and relative to the allocation directory.
  */
 export function followSharedMount(path: string, taskName: string, visible: VisiblePaths): string {
-  const isBelowMount = visible.isChroot && `${path}/`.startsWith(`${taskName}/alloc/`);
-  return isBelowMount ? path.slice(taskName.length + 1) : path;
+  const isBelowMount = visible.isChroot && `${path}/`.startsWith(`${taskDirName(taskName)}/alloc/`);
+  return isBelowMount ? path.slice(taskDirName(taskName).length + 1) : path;
 }

@@ -7,6 +7,7 @@ import { join, posix } from 'node:path';
 import type { Template } from '@serai/api';
 import { writeFileAtomic } from '#base';
 import type { TaskSetup } from '#drivers';
+import { taskDirName } from '#model';
 import { bytesOfText, type TemplateSource } from '#template';
 import { taskEnv } from '../task/env-builder.ts';
 import { isMountedAlone } from '../task/mounted-file.ts';
@@ -44,7 +45,7 @@ export function targetOf(of: Template, { context, setup, files }: TaskInputs): F
     : (mode & 0o004) === 0 && setup.user
       ? { uid: setup.user.uid, gid: setup.user.gid }
       : undefined;
-  const inTask = posix.relative(context.task.Name, path);
+  const inTask = posix.relative(taskDirName(context.task.Name), path);
   return {
     path,
     mode,

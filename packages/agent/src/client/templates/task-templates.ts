@@ -5,6 +5,7 @@
 import type { Job, TaskGroup, Template } from '@serai/api';
 import { AppError, type Clock, type Random, type Semaphore } from '#base';
 import type { TaskSetup } from '#drivers';
+import { taskDirName } from '#model';
 import { bytesOfText, type TemplateEvaluator, textOfBytes } from '#template';
 import { isUnreachable } from '../host/unreachable.ts';
 import { nodeVariables, taskEnv } from '../task/env-builder.ts';
@@ -254,7 +255,7 @@ export class TaskTemplates {
       const added = file.of.Envvars ? parseEnvText(textOfBytes(bytes), file.name) : {};
       env = { ...env, ...added };
       // What is rendered anywhere else is on the disk already.
-      if (!file.target || file.target.path.startsWith(`${context.task.Name}/secrets/`))
+      if (!file.target || file.target.path.startsWith(`${taskDirName(context.task.Name)}/secrets/`))
         for (const name of Object.keys(added)) secretNames.add(name);
       digests[file.name] = this.#notified.digest(bytes);
       if (file.of.Once && this.#renderer.bytesOf(file.name) && !this.#renderer.isFinal(file.name))

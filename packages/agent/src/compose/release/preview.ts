@@ -11,6 +11,7 @@ import {
   itemUses,
   mustStopBetween,
   pushedImageOf,
+  restartTriggersOf,
   runsOnce,
   updateSurge,
 } from '#model';
@@ -57,6 +58,20 @@ export async function comparePushed(
 }
 
 const replaced = 'would be replaced';
+const unchanged = 'would keep its containers';
+const restarted = 'would restart after';
+
+/** Adds to a service's outcome that it restarts after the dependencies whose replacement is certain or possible. */
+function withRestart(own: string, after: Record<'certain' | 'possible', readonly TaskGroup[]>): string {
+  const isCertain = after.certain.length > 0;
+  const names = (isCertain ? after.certain : after.possible).map(({ Name }) => Name);
+  if (names.length === 0 || !(own === unchanged || /^would be replaced (only )?if /.test(own))) return own;
+  const when = isCertain
+    ? `${restarted} ${names.join(', ')}`
+    : `would restart if ${names.join(' or ')} is replaced`;
+  const restart = `${when}, since its "depends_on" has "restart: true"`;
+  return own === unchanged ? restart : `${own}, and otherwise ${restart}`;
+}
 
 /** Returns a line for each service of a release, and the groups that no node could run. */
 export async function previewRelease(
@@ -97,7 +112,7 @@ export async function previewRelease(
   };
   const isReplaced = (group: TaskGroup): boolean => reasonsOf(group).length > 0;
 
-  const outcomeOf = (group: TaskGroup): string => {
+  const ownOutcomeOf = (group: TaskGroup): string => {
     const { Name, Tasks } = group;
     const before = findTaskGroup(running, Name);
     const { Place } = planned?.Annotations?.DesiredTGUpdates?.[Name] ?? {};
@@ -111,11 +126,18 @@ export async function previewRelease(
     const condition = Tasks?.map((task) => conditions.get(task.Name)).find(Boolean);
     if (condition) return `${replaced} only if ${condition}`;
     if (draft.pulled.includes(Name)) return `${replaced} if there is a newer image`;
-    return Place ? 'would start its missing replicas' : 'would keep its containers';
+    return Place ? 'would start its missing replicas' : unchanged;
+  };
+  const outcomeOf = (group: TaskGroup): string => {
+    const after = groups.filter(({ Name }) => restartTriggersOf(group).includes(Name));
+    const certain = after.filter((other) => ownOutcomeOf(other).startsWith(`${replaced}:`));
+    const possible = after.filter((other) => runsOnce(other) || ownOutcomeOf(other).startsWith(replaced));
+    return withRestart(ownOutcomeOf(group), { certain, possible });
   };
 
   const down = groups.flatMap((group) => {
     const before = findTaskGroup(running, group.Name);
+    if (before?.Count === 1 && outcomeOf(group).includes(restarted)) return group.Name;
     return before && outcomeOf(group).startsWith(replaced) && isDownWhileReplaced(before, group)
       ? group.Name
       : [];

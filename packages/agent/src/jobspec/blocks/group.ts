@@ -29,7 +29,7 @@ import { ephemeralDiskSpec, volumeSpec } from './volume.ts';
 
 const dependencySpec: BlockSpec = blockSpec(GroupDependency, {
   labelField: 'Name',
-  attributes: { condition: 'Condition' },
+  attributes: { condition: 'Condition', restart: 'Restart' },
 });
 
 /** How a job file's `group` block is decoded. */

@@ -5,6 +5,7 @@
 
 import type { Node, Task, TaskGroup } from '@serai/api';
 import { commandsOf } from '../task-commands.ts';
+import { taskDirName } from '../task-directory.ts';
 import { allVolumesSetting } from './allowed-paths.ts';
 import { linuxCapabilityName } from './config/capabilities.ts';
 import { checkTaskConfig, hasRuntimeVariable } from './config/config-schema.ts';
@@ -82,7 +83,7 @@ function containerRequests(
     ...dockerRequests(config),
     ...dockerMountRequests(config, {
       namespace,
-      taskName: task.Name ?? '',
+      taskName: taskDirName(task.Name ?? ''),
       hasSiblings: (group.Tasks?.length ?? 0) > 1,
     }),
     ...dockerOptionRequests(config, {

@@ -3,6 +3,7 @@
 
 import { formatDuration, type Job, type ScalingPolicy, type TaskGroup } from '@serai/api';
 import { isGatewayGroup } from '../canonicalize/group.ts';
+import { isComposeJob } from '../healthcheck.ts';
 import { isDeployedType, isSystemLike } from '../job-status.ts';
 import { type ErrorList, quote } from './error-list.ts';
 import { validateGroupNetworks } from './network.ts';
@@ -36,6 +37,9 @@ export function validateGroup(errors: ErrorList, group: TaskGroup, job: Job): vo
   errors.addIf(hasNulCharacter(group.Name), 'Task group name contains a null character');
   // Names are keys of plain objects, where this one would set the prototype.
   errors.addIf(group.Name === '__proto__', 'Task group name "__proto__" is reserved');
+  // As in Nomad, so that a job file's paths such as `../alloc` have one meaning.
+  const hasAllocTask = group.Tasks?.some(({ Name }) => Name === 'alloc') === true;
+  errors.addIf(hasAllocTask && !isComposeJob(job), 'Task name "alloc" is reserved');
   errors.addIf(group.Count < 0, "Task group count can't be negative");
   errors.addIf((group.Tasks?.length ?? 0) === 0 && !isGatewayGroup(group), 'Missing tasks for task group');
   errors.addIf(

@@ -17,8 +17,8 @@ export function isHostName(text: string): boolean {
   return dnsName.test(text);
 }
 
-/** Whether a string can name a group in the cluster network. As in Compose, it may have underscores. */
-export const isClusterName = (text: string): boolean => isHostName(text.replaceAll('_', 'x'));
+/** Whether a string can name a group in the cluster network. As in Compose, it may have `_` and `-` anywhere. */
+export const isClusterName = (text: string): boolean => isHostName(text.replace(/[_-]/g, 'x'));
 
 /** Returns the port labels of a group's networks, to which services refer. */
 export function portLabels(networks: readonly NetworkResource[] | null): Set<string> {

@@ -195,3 +195,12 @@ test('a node of the previous release runs only one plain pre_stop command', () =
     assert.equal(refusal(current, group), undefined);
   }
 });
+
+test('a task name that older clients reject needs an upgraded node', () => {
+  const node = mockNode({ Attributes: { ...mockNode().Attributes, ...featureAttribute('anyTaskName') } });
+  for (const Name of ['alloc', 'secrets', '.hidden']) {
+    const group = mockTaskGroup({ Tasks: [mockTask({ Name })] });
+    assert.match(refusal(mockNode(), group) ?? '', /upgrade the node/);
+    assert.equal(refusal(node, group), undefined);
+  }
+});

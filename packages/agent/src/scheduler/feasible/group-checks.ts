@@ -18,6 +18,7 @@ import {
   isNomadNode,
   mayFinish,
   missingDrivers,
+  needsAnyTaskName,
   needsTaskCommands,
   privilegeRequests,
 } from '#model';
@@ -98,6 +99,12 @@ const runsTaskCommands: NodeCheck = {
       : 'missing support for post_start or pre_stop settings: upgrade the node',
 };
 
+const takesAnyTaskName: NodeCheck = {
+  unique: false,
+  refuse: (node) =>
+    nodeSupports(node, 'anyTaskName') ? undefined : 'missing support for this task name: upgrade the node',
+};
+
 /** Returns checks that a node's agent has the features that a group uses. Nomad's would silently ignore them. */
 function featureChecks({ OneOffMode }: Job, group: TaskGroup): readonly NodeCheck[] {
   const tasks = group.Tasks ?? [];
@@ -110,6 +117,7 @@ function featureChecks({ OneOffMode }: Job, group: TaskGroup): readonly NodeChec
   return [
     ...(needsSerai ? [notOnNomad] : []),
     ...(OneOffMode?.IsAttached ? [attaches] : []),
+    ...(tasks.some(({ Name }) => needsAnyTaskName(Name)) ? [takesAnyTaskName] : []),
     ...(tasks.some(needsTaskCommands) ? [runsTaskCommands] : []),
   ];
 }

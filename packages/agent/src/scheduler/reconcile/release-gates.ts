@@ -127,7 +127,7 @@ export class ReleaseGates {
     return undefined;
   }
 
-  #describeIfUnmet(group: TaskGroup, { Condition }: GroupDependency): string | undefined {
+  #describeIfUnmet(group: TaskGroup, { Condition, Restart }: GroupDependency): string | undefined {
     const { job } = this.#of;
     if (isSkippedGroup(job, group.Name)) return undefined;
     const allocs = this.#allocsOf(group);
@@ -153,6 +153,9 @@ export class ReleaseGates {
         ? hasTasks(alloc)
         : isOfVersion(alloc, job) && alloc.DeploymentStatus?.Healthy === true;
     };
+    // A group that restarted beside an old instance could connect to that one again.
+    if (Restart && allocs.some((alloc) => !isTerminal(alloc) && !hasTasks(alloc)))
+      return `${waiting} be replaced`;
     if (new Set(allocs.filter(isReady).map(({ Name }) => Name)).size >= group.Count) return undefined;
     return `${waiting} ${Condition === 'started' ? 'start' : 'be healthy'}`;
   }

@@ -13,6 +13,7 @@ import {
   type StateSnapshot,
   type Tx,
   upsertEvals,
+  withRestarts,
   withScope,
 } from '#state';
 import { stampFor } from '../core/stamp.ts';
@@ -130,8 +131,9 @@ function recordPulls(
 
   // A release leaves out the services whose tags turn out not to have moved.
   const request = refreshingRelease(tx, job);
-  const scoped = previous && request ? withScope(tx, pinned, request, previous) : pinned;
-  amendVersion(tx, scoped);
+  const scoped =
+    previous && (request ? withScope(tx, pinned, request, previous) : withRestarts(tx, pinned, previous));
+  amendVersion(tx, scoped ?? pinned);
   const of = { triggeredBy: 'deployment-watcher', priority: deployment.EvalPriority, deploymentId };
   upsertEvals(tx, [jobEvaluation(job, of, options.stamp)]);
 }

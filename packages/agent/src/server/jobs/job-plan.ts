@@ -13,7 +13,7 @@ import {
   skippedGroups,
 } from '#model';
 import { acceptPlan, type EvalOutcome, overlayState, processEval, type StateView } from '#scheduler';
-import type { StateSnapshot } from '#state';
+import { type StateSnapshot, withRestarts } from '#state';
 import { admitSpecification } from '../admission/admission.ts';
 import { withServerFields } from '../admission/requests.ts';
 import type { Submitter } from '../admission/rule.ts';
@@ -48,7 +48,9 @@ async function plan(
   });
   const snapshot = context.store.snapshot();
   const existing = snapshot.job(submitted.Namespace, submitted.ID);
-  const planned = plannedVersion(existing, submitted, snapshot.index + 1);
+  const version = plannedVersion(existing, submitted, snapshot.index + 1);
+  // A project's preview plans only some services, and explains such restarts itself.
+  const planned = isProjectJob(existing) ? version : withRestarts(snapshot, version);
   const evaluation = newEvaluation(
     {
       Namespace: planned.Namespace,

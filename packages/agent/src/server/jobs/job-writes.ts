@@ -38,6 +38,7 @@ import {
   updateAllocDesiredTransition,
   upsertEvals,
   upsertJob,
+  withRestarts,
   withScope,
 } from '#state';
 import { admitSpecification, checkJob } from '../admission/admission.ts';
@@ -184,7 +185,7 @@ export function nextVersion(state: StateReader, of: JobRegistration): Job {
   const counted = of.preserveCounts ? withCountsOf(existing, of.job) : of.job;
   const selected = withSelection(withServerFields(counted, existing, of.pulled), existing, of);
   const job = withPullFallbacks(selected, existing, of.optionallyPulled ?? []);
-  return of.kept ? withScope(state, job, { kind: 'release', kept: of.kept }) : job;
+  return of.kept ? withScope(state, job, { kind: 'release', kept: of.kept }) : withRestarts(state, job);
 }
 
 /** Whether the current version skips a group that a release of the same job has to deploy, such as a missing one. */

@@ -11,10 +11,13 @@ import {
   isStoppedGroup,
   isTerminal,
   projectMounts,
+  restartTriggersOf,
   runsOnce,
   sharedGroupsProblem,
   withDependencies,
   withRelease,
+  withRestartedDependents,
+  withRestartsAfter,
   withSelection,
   withStops,
 } from '#model';
@@ -32,6 +35,7 @@ interface ControlArgs extends ProjectName {
   readonly Action: (typeof controlActions)[number];
   /** Empty for all. */
   readonly Services: readonly string[];
+  readonly NoDeps?: boolean;
 }
 
 /** The operation behind `compose stop`, `start` and `restart`. */
@@ -63,7 +67,11 @@ function planControl(state: StateReader, run: Rollout<ControlArgs>): Change | un
 
   const changed = withStops(base, (group) => (groups.includes(group) ? stops : isStoppedGroup(group)));
   const recreated = stops ? [] : groups.filter((group) => runsAgain(group, args)).map(({ Name }) => Name);
-  const job = withSelection(withRelease(changed, current), current, { recreated, isRestart: true });
+  const selected = withSelection(withRelease(changed, current), current, { recreated, isRestart: true });
+  const passesOn = args.Action === 'restart' && !args.NoDeps;
+  const job = passesOn
+    ? withRestartsAfter(selected, current, dependentsOf(state, current, recreated))
+    : selected;
 
   // What the cluster no longer admits can still be stopped.
   if (!stops) checkJobAdmission(state, run, job);
@@ -72,6 +80,18 @@ function planControl(state: StateReader, run: Rollout<ControlArgs>): Change | un
     notes: stops ? groups.filter((group) => !runsOnce(group)).map(({ Name }) => `${Name}: stopping`) : [],
     store: (tx, stamp) => storeVersion(tx, run, { job, stamp }),
   };
+}
+
+/** Returns the running services that restart with these, each with the dependencies that cause it. */
+function dependentsOf(state: StateReader, job: Job, restarted: readonly string[]): Map<string, string[]> {
+  const all = withRestartedDependents(job, restarted);
+  const live = state.allocsByJob(job.Namespace, job.ID).filter((alloc) => !isTerminal(alloc));
+  return new Map(
+    (job.TaskGroups ?? [])
+      .filter(({ Name }) => all.has(Name) && !restarted.includes(Name))
+      .filter((group) => !runsOnce(group) && live.some((alloc) => alloc.TaskGroup === group.Name))
+      .map((group) => [group.Name, restartTriggersOf(group).filter((name) => all.has(name))]),
+  );
 }
 
 /** Removes the stopped containers of services, or without any of all, and returns the services that had some. */

@@ -126,7 +126,12 @@ export function projectEndpoints(context: ProjectContext): readonly Endpoint[] {
     endpoint(Project_Control, (request, { guard }) => {
       const Action = controlActions.find((each) => each === request.Action);
       if (!Action) throw new AppError('invalid', `Action must be one of ${controlActions.join(', ')}`);
-      const args = { ...nameOf(request), Action, Services: request.Services ?? [] };
+      const args = {
+        ...nameOf(request),
+        Action,
+        Services: request.Services ?? [],
+        ...(request.NoDeps && { NoDeps: true }),
+      };
       return startRollout(context, Action, { kind: controlKind, args, by: guard.caller });
     }),
     endpoint(Project_RemoveContainers, async (args) => {

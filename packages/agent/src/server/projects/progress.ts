@@ -13,6 +13,7 @@ import {
   isServerTerminal,
   isSkippedGroup,
   keepsCrashing,
+  portWaitEventType,
   runsOnce,
   unseededEventType,
 } from '#model';
@@ -151,6 +152,9 @@ function* progressMessages(
   );
   if (started.length === 0 || isSkippedGroup(job, group.Name)) return;
 
+  const { RestartsAfter, RecreateVersion } = groupRelease(job, group.Name) ?? {};
+  if (RestartsAfter && RecreateVersion === job.Version)
+    yield `restarts after ${RestartsAfter.join(', ')}, since its "depends_on" has "restart: true"`;
   const stopsFirst =
     !group.Update?.Surge && started.some(({ PreviousAllocation }) => PreviousAllocation !== '');
   if (runsOnce(group)) yield 'running';
@@ -159,7 +163,8 @@ function* progressMessages(
     yield 'is down meanwhile, since it writes to a volume. If two instances can share that (a database cannot), set "deploy.update_config.order: start-first"';
 
   for (const [name, task] of started.flatMap(({ TaskStates }) => Object.entries(TaskStates ?? {}))) {
-    for (const { Type, Message } of task.Events ?? []) if (Type === unseededEventType) yield Message;
+    for (const { Type, Message } of task.Events ?? [])
+      if (Type === unseededEventType || Type === portWaitEventType) yield Message;
     yield* failingCheckLines(group, name, task);
     const code = errorExitCode(task);
     if (code !== undefined) yield `exited with code ${code}: see "${composeCommand(job, `logs ${name}`)}"`;

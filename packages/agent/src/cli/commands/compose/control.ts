@@ -36,10 +36,11 @@ export async function controlServices(
     readonly verb: keyof typeof results;
     readonly services: readonly string[];
     readonly waitSeconds?: number;
+    readonly noDeps?: boolean;
   },
 ): Promise<number> {
-  const { id, verb, services, waitSeconds } = request;
-  const body = { Action: verb, Services: services };
+  const { id, verb, services, waitSeconds, noDeps } = request;
+  const body = { Action: verb, Services: services, ...(noDeps && { NoDeps: true }) };
   const operation = await api.client.value(routes.project.control, { params: { id }, body });
   const code = await awaitProject(context, api, { id, operation, verb, waitSeconds });
   if (code === 0) context.ui.output(`==> ${results[verb]} ${services.join(', ') || `"${id}"`}`);
@@ -65,7 +66,13 @@ const controlCommand = (verb: keyof typeof results, help: string) =>
       ...timeoutFlags,
       ...waitTimeoutFlag,
       wait: ignoredSwitch,
-      'no-deps': ignoredSwitch,
+      'no-deps':
+        verb === 'restart'
+          ? {
+              kind: 'bool',
+              help: 'Leave out the services that depend on the named ones with "restart: true".',
+            }
+          : ignoredSwitch,
       yes: ignoredSwitch,
     },
     usesApi: true,
@@ -81,7 +88,9 @@ const controlCommand = (verb: keyof typeof results, help: string) =>
       const waitSeconds = flags.int('wait-timeout');
       const byProfiles = job && verb !== 'stop' && services.length === 0;
       const selected = byProfiles ? await profileServices(context, flags, job) : services;
-      if (job) return await controlServices(context, api, { id, verb, services: selected, waitSeconds });
+      const noDeps = flags.bool('no-deps');
+      if (job)
+        return await controlServices(context, api, { id, verb, services: selected, waitSeconds, noDeps });
       session.step(`There is no project "${id}" in namespace "${session.namespace}"`);
       return 0;
     },

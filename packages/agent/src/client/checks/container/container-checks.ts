@@ -96,6 +96,12 @@ export class ContainerChecks {
       : 'critical';
   }
 
+  /** Returns when a task's running container started, if it has no check and has not disabled one. */
+  uncheckedSinceMs(task: string): number | undefined {
+    const known = this.#monitored.get(task);
+    return known?.current.status === 'none' ? Date.parse(known.startedAt) : undefined;
+  }
+
   /** The tasks whose image's check decides about their traffic. */
   get checkedByImage(): string[] {
     return [...this.#monitored.keys()].filter((task) => this.of(task)?.settings.command.length === 0);

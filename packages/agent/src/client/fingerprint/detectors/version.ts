@@ -26,6 +26,7 @@ export const versionFingerprinter: Fingerprinter = {
       [bootIdAttribute]: readBootId(),
       ...forPreviousRelease.nodeAttributes,
       ...featureAttribute('taskCommands'),
+      ...featureAttribute('anyTaskName'),
       ...(!options.disableRemoteExec && featureAttribute('attach')),
     },
   }),

@@ -9,7 +9,7 @@ import { decode, list, str } from '@serai/api';
 import { fetchResultName, redactedSource } from '#artifact';
 import { AppError, type Clock, KeyedSemaphore, SafeDir, type SafeOwner, writeFileAtomic } from '#base';
 import type { TaskSetup } from '#drivers';
-import { isPushedImage } from '#model';
+import { isPushedImage, taskDirName } from '#model';
 import type { AllocNetworks } from '#network';
 import { containerOwner } from '../../artifacts/container-owner.ts';
 import { installArtifact } from '../../artifacts/install.ts';
@@ -137,7 +137,7 @@ export const artifactsHook = (dependencies: ArtifactHookDependencies): TaskHook 
       context.emit(taskEvents.downloading('Client is downloading artifacts'));
       const dir = new SafeDir(context.allocDir.path);
       const { Name: task } = context.task;
-      const secrets = { path: `${task}/secrets`, location: context.allocDir.secretsDir(task) };
+      const secrets = { path: `${taskDirName(task)}/secrets`, location: context.allocDir.secretsDir(task) };
       const user = await taskOwner(missing, context, setup);
       const ownerOf = ({ Chown }: TaskArtifact): SafeOwner | undefined => (Chown ? user : undefined);
       const results = await Promise.allSettled(
@@ -225,7 +225,8 @@ async function loadDone(
 ): Promise<Set<string>> {
   const done = new Set(await readDone(recordPath));
   if (!done.delete(adoptedEntry)) return done;
-  for (const { key, to } of planned) if (!`${to}/`.startsWith(`${task.Name}/secrets/`)) done.add(key);
+  for (const { key, to } of planned)
+    if (!`${to}/`.startsWith(`${taskDirName(task.Name)}/secrets/`)) done.add(key);
   await writeFileAtomic(recordPath, JSON.stringify([...done]));
   return done;
 }
@@ -238,7 +239,10 @@ async function forgetLostSecrets(done: Set<string>, { allocDir, task }: TaskCont
   for (const entry of done) {
     const [, key, location] = /^(\w+) (.+)$/s.exec(entry) ?? [];
     if (key === undefined || location === undefined) continue;
-    const path = join(allocDir.secretsDir(task.Name), posix.relative(`${task.Name}/secrets`, location));
+    const path = join(
+      allocDir.secretsDir(task.Name),
+      posix.relative(`${taskDirName(task.Name)}/secrets`, location),
+    );
     if (await lstat(path).catch(() => undefined)) continue;
     done.delete(key);
     done.delete(entry);

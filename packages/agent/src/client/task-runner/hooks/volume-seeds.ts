@@ -7,7 +7,7 @@ import { dirname, join } from 'node:path';
 import type { VolumeMount } from '@serai/api';
 import { AppError, KeyedSemaphore, SafeDir, shellQuote } from '#base';
 import type { Mount } from '#drivers';
-import { composeCommand, isReleasingSeeds, mountModeKey, startedEmpty } from '#model';
+import { composeCommand, isReleasingSeeds, mountModeKey, startedEmpty, taskDirName } from '#model';
 import { taskEnv } from '../../task/env-builder.ts';
 import { taskEvents } from '../../task/task-events.ts';
 import type { TaskContext, TaskHook } from '../../task/task-hook.ts';
@@ -95,7 +95,10 @@ export const volumeSeedsHook = ({ csi }: { readonly csi: Pick<CsiVolumes, 'mount
       for (const asked of seededMounts(context)) {
         const Destination = taskEnv(env, context).replace(asked.Destination);
         const mount = mountOf(context, { ...asked, Destination }, csi.mounts);
-        const seed = { dir: new SafeDir(context.allocDir.path), path: `${context.task.Name}/${asked.Seed}` };
+        const seed = {
+          dir: new SafeDir(context.allocDir.path),
+          path: `${taskDirName(context.task.Name)}/${asked.Seed}`,
+        };
         const isFile = await locks.for(mount.source).run(signal, async () => {
           const isInUse = [...writers].some(
             ([key, paths]) => key !== taskKey(context) && paths.includes(mount.source),

@@ -5,6 +5,7 @@
 import { realpath, stat } from 'node:fs/promises';
 import { posix } from 'node:path';
 import { AppError, type Clock, SafeDir, type SafeOwner, Semaphore } from '#base';
+import { taskDirName } from '#model';
 import type { Dependency, SourceReading, TemplateSource } from '#template';
 import type { VisiblePaths } from '../../task/env-builder.ts';
 import type { TaskContext } from '../../task/task-hook.ts';
@@ -94,7 +95,10 @@ export class TaskFiles implements TemplateSource {
     const { allocDir, task } = this.#context;
     const resolved = allocDir.resolve(inside);
     if (resolved.dir.root !== allocDir.path) return resolved;
-    return { ...resolved, dir: new SafeDir(allocDir.path, { links: 'inside', only: [task.Name, 'alloc'] }) };
+    return {
+      ...resolved,
+      dir: new SafeDir(allocDir.path, { links: 'inside', only: [taskDirName(task.Name), 'alloc'] }),
+    };
   }
 
   async *watch(dependency: Dependency, signal: AbortSignal): AsyncIterable<SourceReading> {
@@ -237,16 +241,16 @@ export function insidePath({ path, taskName, allocPath, visible }: InsidePathInp
   const clean = posix.normalize(path);
   const known: readonly (readonly [string, string])[] = [
     [visible.allocDir, 'alloc'],
-    [visible.taskDir, `${taskName}/local`],
-    [visible.secretsDir, `${taskName}/secrets`],
+    [visible.taskDir, `${taskDirName(taskName)}/local`],
+    [visible.secretsDir, `${taskDirName(taskName)}/secrets`],
     [allocPath, ''],
   ];
   const [from, to] = known.find(([dir]) => clean === dir || clean.startsWith(`${dir}/`)) ?? [];
   if (from === undefined && clean.startsWith('/')) return undefined;
   const inside = posix.normalize(
-    from === undefined ? `${taskName}/${clean}` : posix.join(to ?? '', clean.slice(from.length)),
+    from === undefined ? `${taskDirName(taskName)}/${clean}` : posix.join(to ?? '', clean.slice(from.length)),
   );
-  return [`${taskName}/`, 'alloc/'].some((start) => inside.startsWith(start))
+  return [`${taskDirName(taskName)}/`, 'alloc/'].some((start) => inside.startsWith(start))
     ? followSharedMount(inside, taskName, visible)
     : undefined;
 }

@@ -31,8 +31,9 @@ test('a task requires a driver and a name that is a valid directory name', () =>
   check({ Name: 'a/b' }, 'Task name cannot include slashes');
   check({ Name: 'a\\b' }, 'Task name cannot include slashes');
   check({ Name: 'a\0b' }, 'Task name contains a null character');
-  for (const Name of ['alloc', '.', '..', '.hidden', 'private', 'tmp', '__proto__'])
-    check({ Name }, `Task name "${Name}" is reserved`);
+  for (const Name of ['alloc', '.', '..', '.hidden', 'private', 'tmp'])
+    assert.deepEqual(errorsOf({ Name }), []);
+  check({ Name: '__proto__' }, 'Task name "__proto__" is reserved');
   check({ Name: 'x'.repeat(129) }, 'Task name is longer than 128 bytes');
   check({ Driver: '' }, 'Missing task driver');
 });

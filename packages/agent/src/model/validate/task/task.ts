@@ -18,8 +18,6 @@ import { validateLogs, validateTaskResources } from './task-resources.ts';
 
 /** Maximum size in bytes of a task name, which is also a directory name. Longer names are rejected. */
 const maxTaskNameBytes = 128;
-/** Names of directories in an allocation. Those that begin with a dot belong to the client as well. */
-const reservedNames = new Set(['__proto__', 'alloc', 'local', 'private', 'secrets', 'tmp']);
 
 /** Validates a task and its blocks, adding to `errors`. Its driver's name and configuration are checked elsewhere. */
 export function validateTask(errors: ErrorList, task: Task, group: TaskGroup): void {
@@ -66,7 +64,8 @@ function validateTaskName(errors: ErrorList, name: string): void {
   }
   errors.addIf(/[/\\]/.test(name), 'Task name cannot include slashes');
   errors.addIf(hasNulCharacter(name), 'Task name contains a null character');
-  errors.addIf(reservedNames.has(name) || name.startsWith('.'), `Task name ${quote(name)} is reserved`);
+  // Names are keys of plain objects, where this one would set the prototype.
+  errors.addIf(name === '__proto__', 'Task name "__proto__" is reserved');
   errors.addIf(
     Buffer.byteLength(name) > maxTaskNameBytes,
     `Task name is longer than ${maxTaskNameBytes} bytes`,

@@ -8,6 +8,7 @@ import {
   runsOnce,
   type ScopeRequest,
   skippedGroups,
+  withDependentRestarts,
   withoutReruns,
   withSkippedGroups,
 } from '#model';
@@ -15,14 +16,26 @@ import type { StateReader } from '../../reader.ts';
 import { deploymentOfVersion } from '../deployment-row.ts';
 import { currentRelease, findProject } from './history.ts';
 
-/** Marks the groups that the version after `current` skips, and stops those that it must not rerun. One that starts a stopped project deploys them all. */
+/** Marks the groups that the version after `current` restarts after a dependency, except those that it skips already. */
+export function withRestarts(state: StateReader, job: Job, current = state.job(job.Namespace, job.ID)): Job {
+  if (!current || !job.Release) return job;
+  const skipped = skippedGroups(job);
+  const allocs = state.allocsByJob(job.Namespace, job.ID);
+  return withDependentRestarts(job, { current, allocs }, { kept: skipped, skipped });
+}
+
+/**
+ * Marks the groups that the version after `current` skips or restarts after a dependency, and stops those that it must
+ * not rerun. One that starts a stopped project deploys them all.
+ */
 export function withScope(
   state: StateReader,
   job: Job,
   request: ScopeRequest,
   current = state.job(job.Namespace, job.ID),
 ): Job {
-  if (!current || job.Stop || !isProjectJob(job)) return job;
+  if (!current || job.Stop) return job;
+  if (!isProjectJob(job)) return withRestarts(state, job, current);
   const before = {
     current,
     stable: state.jobVersions(job.Namespace, job.ID).find(({ Stable, Stop }) => Stable && !Stop),
@@ -32,9 +45,13 @@ export function withScope(
   if (current.Stop && request.kind !== 'rollback') return job;
   const optional = currentRelease(findProject(state, job.Namespace, job.ID))?.Inputs.Optional;
   const next = withoutReruns(job, { ...before, optional }, request);
-  return current.Stop
-    ? next
-    : withSkippedGroups({ ...next, CreateIndex: current.CreateIndex }, before, request);
+  if (current.Stop) return next;
+  const scope = (version: Job): Job =>
+    withSkippedGroups({ ...version, CreateIndex: current.CreateIndex }, before, request);
+  const scoped = scope(next);
+  const kept = request.kind === 'release' ? request.kept : [];
+  const restarting = withDependentRestarts(next, before, { kept, skipped: skippedGroups(scoped) });
+  return restarting === next ? scoped : scope(restarting);
 }
 
 /** Marks the groups that a change without an operation skips, unless that leaves no deployment to make it stable. */

@@ -159,7 +159,7 @@ export const composeKeys: readonly ComposeKeyRule[] = [
     'A service that is not restarted runs again when it changes, or after `compose down`',
   ),
   honored(
-    service('depends_on.*.condition'),
+    service('depends_on.*.{condition,restart}'),
     'The order of a release. A service that must complete has an hour',
   ),
   honored(
@@ -307,11 +307,6 @@ export const composeKeys: readonly ComposeKeyRule[] = [
     'false',
   ),
   warned(service('build.secrets.[].{uid,gid,mode}'), 'is left out: set it in the Dockerfile'),
-  warned(
-    service('depends_on.*.restart'),
-    'is left out: a service keeps running when another is replaced',
-    'false',
-  ),
   warned(service('depends_on.*.required'), 'is left out: a service that is selected must start', 'true'),
   warned(
     service('networks.*.{priority,gw_priority}'),

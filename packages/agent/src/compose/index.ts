@@ -15,9 +15,11 @@ export { composeNames } from './read/names.ts';
 export {
   composeEnvFiles,
   defaultEnvPaths,
+  expandEnv,
   findComposeFiles,
   maxComposeBytes,
   projectFiles,
+  readEnvText,
   readProjectEnv,
 } from './read/project.ts';
 export { commandWords, isCutCommand } from './read/values.ts';

@@ -12,7 +12,12 @@ const places =
 /** Parts of the messages that have no row, by reason. */
 const exemptions: Readonly<Record<string, readonly string[]>> = {
   'e2e/compose-migration.test.ts runs this command after a migration': ["'down -rollback'"],
-  'e2e/compose-secrets.ts runs this command': ["'env list'", 'env set ${name}=VALUE', 'const up ='],
+  'e2e/compose-secrets.ts runs this command': [
+    "'env list'",
+    "'env export'",
+    'env set ${name}=VALUE',
+    'const up =',
+  ],
   'only "import compose" and the web UI print it': [
     "'serai var put'",
     'is pulled again only by',

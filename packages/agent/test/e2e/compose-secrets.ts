@@ -184,5 +184,7 @@ async function checkRotation(
     `compose env unset -namespace=${deployer.env['NOMAD_NAMESPACE']} -p guarded API_TOKEN`,
     deployer,
   );
+  machine.file('guarded/.env', dotEnv);
+  await machine.ok(`compose up ${envFiles}`, deployer);
   await sends('HUSHtoken');
 }

@@ -229,6 +229,8 @@ export const ReleaseOptions = struct('ReleaseOptions', {
   Values: opt(map(str)),
   /** Those that it has taken from the cluster instead, as it has used them. */
   ClusterValues: opt(map(str)),
+  /** For a release of some services: the names that those use. What the cluster stores under any other stays. */
+  UsedNames: opt(list(str)),
   /** The names that have filled each item. A route's secret option has no key yet, so `=<its value>` stands for it. */
   Spans: opt(map(list(ValueSpan))),
   /** The variables that the job itself depends on, such as an image's tag. Default: those of the last release. */

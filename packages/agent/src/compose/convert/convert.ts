@@ -4,10 +4,11 @@
 import { type ProjectFiles, parseDuration } from '@serai/api';
 import { AppError } from '#base';
 import { envFileName, maxStopGraceMs } from '#model';
-import { type ClusterValues, UsedValues } from '../read/cluster-values.ts';
+import { type ClusterValues, UsedValues, type ValueOrigins } from '../read/cluster-values.ts';
 import { type ComposeFile, type ComposeInput, readCompose } from '../read/document.ts';
 import type { ComposeProjectFiles } from '../read/file-access.ts';
 import { composeNames, type NamedFiles } from '../read/names.ts';
+import type { EnvSources } from '../read/project.ts';
 import {
   envFilePaths,
   keyValuePairs,
@@ -17,6 +18,7 @@ import {
   stringMap,
   type YamlMapping,
 } from '../read/values.ts';
+import { serviceVariables } from './environment.ts';
 import { findingsOf, rankedFindings } from './findings.ts';
 import { Marks } from './marks.ts';
 import { itemSpans } from './origins.ts';
@@ -24,7 +26,10 @@ import type { StackOptions } from './service-context.ts';
 import { type ConvertedStack, convertStack } from './stack.ts';
 
 /** A Compose project to convert. Only `text` is required, as for a file that was pasted. */
-export interface ComposeProject extends NamedFiles, Partial<Omit<StackOptions, 'job' | 'project' | 'files'>> {
+export interface ComposeProject
+  extends NamedFiles,
+    ValueOrigins,
+    Partial<Omit<StackOptions, 'job' | 'project' | 'files'>> {
   /** Default: those in COMPOSE_PROFILES. */
   readonly profiles?: readonly string[];
   /** Services that are included whatever their profiles. */
@@ -33,8 +38,8 @@ export interface ComposeProject extends NamedFiles, Partial<Omit<StackOptions, '
   readonly paths?: ProjectFiles;
   /** Access to the files that the project names. Without it, a relative path is an error. */
   readonly files?: ComposeProjectFiles;
-  /** Completes `variables` and `files`. */
-  readonly cluster?: ClusterValues | undefined;
+  /** What `variables` come from, to expand them again with the cluster's values. */
+  readonly envSources?: EnvSources;
   /** Sees the project after aliases and variables are expanded, and may throw to prevent its conversion. */
   readonly check?: (file: ComposeFile) => void;
 }
@@ -47,7 +52,7 @@ export function resolveCompose(
 ) {
   const { variables, cluster } = source;
   const values = { ...cluster?.values, ...variables, COMPOSE_PROJECT_NAME: composeNames(source).project };
-  const used = new UsedValues(variables, cluster);
+  const used = new UsedValues(source);
   const missing = new Set<string>();
   const filled = new Set<string>();
   const chosen = source.profiles?.length
@@ -75,20 +80,22 @@ export function resolveCompose(
   return { file, missing, filled, used };
 }
 
+/** Returns access to a project's files and variables that records what is used. */
+function filesOf(source: ComposeProject, used: UsedValues): ComposeProjectFiles {
+  const name = { COMPOSE_PROJECT_NAME: composeNames(source).project };
+  const access = used.around(source.files ?? withoutFiles({ ...source.variables, ...name }));
+  return {
+    ...access,
+    envFile: (path, isRaw, scope) =>
+      access.envFile(path, isRaw, { ...scope, earlier: { ...scope?.earlier, ...name } }),
+  };
+}
+
 /** Converts a Compose project to a job file. @throws AppError `invalid` with the file or service and the fix */
 export function convertCompose(source: ComposeProject): ConvertedStack {
   const { project, job } = composeNames(source);
-  const values = { ...source.variables, COMPOSE_PROJECT_NAME: project };
   const { file, missing, filled, used } = resolveCompose(source);
-  const access = used.around(source.files ?? withoutFiles(values));
-  const files: ComposeProjectFiles = {
-    ...access,
-    envFile: (path, isRaw, scope) =>
-      access.envFile(path, isRaw, {
-        ...scope,
-        earlier: { ...scope?.earlier, COMPOSE_PROJECT_NAME: project },
-      }),
-  };
+  const files = filesOf(source, used);
   source.check?.(file);
 
   const marks = new Marks();
@@ -120,8 +127,8 @@ export function convertCompose(source: ComposeProject): ConvertedStack {
       : `the variable ${names} has no value: it is empty`;
   const empty = missing.size > 0 ? [text] : [];
   for (const name of passedVariables(file, ({ environment }) => environment)) {
-    if (files.variable(name) === undefined) missing.add(name);
-    else if (files.variable(name) !== '') filled.add(name);
+    if (files.variable(name)) filled.add(name);
+    else if (files.variable(name) === undefined && !source.cluster?.isComplete) missing.add(name);
   }
   return {
     ...stack,
@@ -138,6 +145,42 @@ export function convertCompose(source: ComposeProject): ConvertedStack {
       ...findingsOf('difference', [...gracePeriodRemarks(file), ...swarmTemplateRemarks(file)]),
     ]),
   };
+}
+
+/**
+ * Returns the names of the variables and env files that some services use, with those in `traced`. Undefined if they
+ * are all the services of the chosen profiles.
+ */
+export function namesUsedBy(
+  source: ComposeProject,
+  named: readonly string[],
+  traced: readonly string[],
+): string[] | undefined {
+  const { file } = resolveCompose({ ...source, named });
+  if (Object.keys(file.services).every((name) => named.includes(name))) return undefined;
+
+  // Services share text through anchors and `extends`, so each use carries its name through the merge.
+  const { allServices, volumes, networks, configs, secrets } = resolveCompose(source, undefined, (path) =>
+    /^include|\.(extends|profiles)\b/.test(path)
+      ? undefined
+      : ({ name, text }) => `${text}\uFDD0${name}\uFDD1`,
+  ).file;
+  const text = JSON.stringify(named.map((name) => allServices[name]));
+  const shared = [volumes, networks, configs, secrets].flatMap((section) => Object.entries(section));
+  const mounted = JSON.stringify(shared.filter(([name]) => text.includes(`"${name}`)));
+  const written = (text + mounted).match(/(?<=\uFDD0)\w+/g) ?? [];
+
+  const used = new UsedValues(source);
+  const files = filesOf(source, used);
+  const own = {
+    ...file,
+    services: Object.fromEntries(named.map((name) => [name, mappingOf(file.services[name])])),
+  };
+  for (const service of Object.values(withMarkedLabelFiles(own, files, new Marks()).services))
+    serviceVariables(service, { ...files, remark: () => undefined });
+  const names = [...traced, ...written, ...passedVariables(own, ({ build }) => mappingOf(build)['args'])];
+  for (const name of names) used.use(name);
+  return [...new Set([...names, ...used.given.keys(), ...used.ofCluster.keys()])];
 }
 
 /** Adds the labels of each service's `label_file` to its own, with marks. */

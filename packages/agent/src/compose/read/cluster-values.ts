@@ -2,7 +2,7 @@
 // Completes the variables and env files on this machine with those that the cluster stores for a project. Pure.
 
 import { AppError, getOwn } from '#base';
-import { envFileName, isEnvFileName, unreadableValueError } from '#model';
+import { envFileName, isEnvFileName, standInFor, unreadableValueError } from '#model';
 import type { ComposeProjectFiles } from './file-access.ts';
 
 /** What the cluster stores of a project's variables and env files. */
@@ -12,6 +12,17 @@ export interface ClusterValues {
   readonly unreadable: readonly string[];
   /** The names that the project's job itself depends on, for which no stand-in will do. */
   readonly fixed: readonly string[];
+  /** Whether all values that the project runs with were stored, so that one that is absent has been deleted. */
+  readonly isComplete?: boolean;
+}
+
+/** Where one reading of a project's files finds its values. */
+export interface ValueOrigins {
+  readonly variables?: Readonly<Record<string, string | undefined>>;
+  /** The names that each of the `variables` is built from in an env file. */
+  readonly references?: ReadonlyMap<string, ReadonlySet<string>>;
+  /** Completes the variables and env files. */
+  readonly cluster?: ClusterValues | undefined;
 }
 
 /** Looks up the values for one reading of a project's files, and records which it has used. */
@@ -21,21 +32,30 @@ export class UsedValues {
   /** The values that only the cluster has. */
   readonly ofCluster: Map<string, string> = new Map();
   readonly #local: Readonly<Record<string, string | undefined>>;
+  readonly #references: ValueOrigins['references'];
   readonly #cluster: ClusterValues;
 
-  constructor(
-    local: Readonly<Record<string, string | undefined>> = {},
-    cluster: ClusterValues = { values: {}, unreadable: [], fixed: [] },
-  ) {
-    this.#local = local;
+  constructor({
+    variables = {},
+    references,
+    cluster = { values: {}, unreadable: [], fixed: [] },
+  }: ValueOrigins) {
+    this.#local = variables;
+    this.#references = references;
     this.#cluster = cluster;
   }
 
-  /** Records the use of a variable, and returns its value. */
+  /** Records the use of a variable and of those that it is built from, and returns its value. */
   readonly use = (name: string): string | undefined => {
     const own = getOwn(this.#local, name);
     if (own === undefined) return this.#fromCluster(name);
-    if (name !== 'COMPOSE_PROJECT_NAME') this.given.set(name, own);
+    if (name === 'COMPOSE_PROJECT_NAME' || this.given.has(name)) return own;
+
+    // The servers don't know where in a line of .env a stand-in is.
+    const unreadable = this.#cluster.unreadable.find((each) => own.includes(standInFor(each)));
+    if (unreadable) throw new AppError('denied', unreadableValueError(unreadable));
+    this.given.set(name, own);
+    for (const part of this.#references?.get(name) ?? []) this.use(part);
     return own;
   };
 

@@ -26,7 +26,8 @@ const escapes: Readonly<Record<string, string>> = {
 /**
  * Parses a Compose env file. `name` is used in errors, and `known` is the environment for interpolation. `earlier` has
  * the variables of preceding files, which have the lowest precedence. `onIncomplete` gets the name of each variable whose
- * value refers to an unset one. `onBareName` is called for a line that has only a name.
+ * value refers to an unset one, and `onUse` that of each one that a line looks up, with the line's own. `onBareName` is
+ * called for a line that has only a name.
  */
 export function parseEnvFile(
   text: string,
@@ -38,7 +39,8 @@ export function parseEnvFile(
     onBareName,
     onUse,
     mark,
-  }: Pick<Interpolation, 'mark' | 'onUse'> & {
+  }: Pick<Interpolation, 'mark'> & {
+    readonly onUse?: ((name: string, line: string) => void) | undefined;
     readonly earlier?: Interpolation['values'];
     readonly onIncomplete?: (name: string) => void;
     readonly onBareName?: () => void;
@@ -48,7 +50,12 @@ export function parseEnvFile(
   // The environment takes precedence over the file's earlier lines.
   const visible = { ...earlier, ...known };
   const expand = (key: string, value: string): string =>
-    interpolate(value, { values: visible, mark, onUse, onMissing: () => onIncomplete?.(key) });
+    interpolate(value, {
+      values: visible,
+      mark,
+      onUse: (used) => onUse?.(used, key),
+      onMissing: () => onIncomplete?.(key),
+    });
   let length = 0;
   const set = (key: string, value: string): void => {
     length += value.length;
@@ -70,7 +77,7 @@ export function parseEnvFile(
     const [, key = '', rest] = match;
     if (rest === undefined) {
       onBareName?.();
-      onUse?.(key);
+      onUse?.(key, key);
       // A bare name takes its value from the environment.
       const value = Object.hasOwn(known, key) ? known[key] : undefined;
       if (value !== undefined) set(key, mark?.({ name: key, text: value, isIndirect: false }) ?? value);

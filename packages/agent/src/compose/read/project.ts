@@ -57,11 +57,18 @@ export function findComposeFiles(directory: string, variables: Variables): strin
  * Returns a Compose project's variables: `env` over those in `envFiles`, of which later ones win, or without any over
  * those in its optional `.env`.
  */
-export function readProjectEnv(
+export const readProjectEnv = (
   directory: string,
   envFiles: readonly string[] | undefined,
   env: Variables,
-): Variables {
+): Variables => expandEnv({ shell: env, texts: [readEnvText(directory, envFiles, env)] }).variables;
+
+/** Returns the checked text of those env files. */
+export function readEnvText(
+  directory: string,
+  envFiles: readonly string[] | undefined,
+  env: Variables,
+): string {
   // A Python virtual environment is often a directory named .env.
   const isFile = (path: string): boolean => statSync(path, { throwIfNoEntry: false })?.isFile() === true;
   const texts: string[] = [];
@@ -73,7 +80,30 @@ export function readProjectEnv(
     texts.push(text);
     values = { ...parseEnvFile(texts.join('\n'), path, env), ...env };
   }
-  return values;
+  return texts.join('\n');
+}
+
+/** What a project's variables come from. The shell overrides the texts of env files, and each text the later ones. */
+export interface EnvSources {
+  readonly shell: Variables;
+  readonly texts: readonly string[];
+}
+
+/** Returns a project's variables, and the names that each is built from. A line finds in `stored` what all else lacks. */
+export function expandEnv(
+  { shell, texts }: EnvSources,
+  stored: Variables = {},
+): { readonly variables: Variables; readonly references: ReadonlyMap<string, ReadonlySet<string>> } {
+  const references = new Map<string, Set<string>>();
+  let variables = shell;
+  for (const text of texts) {
+    const onUse = (name: string, line: string): void => {
+      if (!Object.hasOwn(variables, line))
+        references.set(line, (references.get(line) ?? new Set()).add(name));
+    };
+    variables = { ...parseEnvFile(text, '.env', variables, { earlier: stored, onUse }), ...variables };
+  }
+  return { variables, references };
 }
 
 /** Returns the env files that are looked for if none is named: the `.env` in `directory`, unless that is disabled. */

@@ -170,6 +170,7 @@ function submitRelease(
     Commit: request.commit,
     ...(request.files && { Files: filesToRecord(record?.Files ?? undefined, request.files) }),
     ...releaseOptionsOf(stack),
+    ...(plan.usedNames && { UsedNames: plan.usedNames }),
     PullGroups: pulled,
     OptionalPullGroups: optionallyPulled,
     KeptImages: [...(imageSources ?? [])].flatMap(([service, { kind }]) =>

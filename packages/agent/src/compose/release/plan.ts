@@ -41,6 +41,8 @@ export interface ReleasePlan extends ComposeJob {
   readonly optionallyPulled: readonly string[];
   /** The groups that stay as the project has them. */
   readonly kept?: readonly string[];
+  /** The variables and env files that the other groups use, if it is a release of some services. */
+  readonly usedNames?: readonly string[] | undefined;
 }
 
 /** What the conversion of a release's files depends on, apart from the pushed content. */

@@ -14,6 +14,7 @@ import type { ComposeProject } from '../convert/convert.ts';
 import type { ConvertedStack } from '../convert/stack.ts';
 import { variablePlaces } from '../read/interpolate.ts';
 import { composeNames } from '../read/names.ts';
+import { expandEnv, projectFiles } from '../read/project.ts';
 import type { Inspection } from './inspect.ts';
 import type { ComposeSession } from './session.ts';
 
@@ -23,21 +24,30 @@ export async function withClusterValues(
   source: ComposeProject,
 ): Promise<ComposeProject> {
   if (namespace === '*') return source;
-  const { job: id } = composeNames(source);
+  const names = composeNames(source);
+  const { job: id } = names;
   const record = await unlessStatus([404], client.value(routes.project.get, { params: { id } }));
   const stored = record?.StoredValues ?? [];
-  const missing = stored.filter(({ Name }) => source.variables?.[Name] === undefined);
-  if (missing.length === 0) return source;
+  // An empty one may come from a line such as PW=${PW}.
+  const missing = stored.filter(({ Name }) => !source.variables?.[Name]);
 
   const input = { params: { path: projectVariablePath(id) }, query: { by_name: true } };
-  const read = (await unlessStatus([403], client.value(routes.variables.get, input)))?.Items;
-  const values = missing.map(({ Name, IsEmpty }) => [
-    Name,
-    IsEmpty ? '' : (read?.[Name] ?? standInFor(Name)),
-  ]);
+  const hasValues = missing.some(({ IsEmpty }) => !IsEmpty);
+  const read = hasValues ? (await unlessStatus([403], client.value(routes.variables.get, input)))?.Items : {};
+  const values = Object.fromEntries(
+    missing.map(({ Name, IsEmpty }) => [Name, IsEmpty ? '' : (read?.[Name] ?? standInFor(Name))]),
+  );
   const unreadable = missing.flatMap(({ Name, IsEmpty }) => (IsEmpty || read?.[Name] ? [] : Name));
   const fixed = record?.EnvNames?.flatMap(({ Name, State }) => (State === 'fixed' ? Name : [])) ?? [];
-  return { ...source, cluster: { values: Object.fromEntries(values), unreadable, fixed } };
+  const completed = {
+    ...source,
+    names,
+    cluster: { values, unreadable, fixed, isComplete: Boolean(record?.Files) },
+  };
+  if (!source.envSources || !source.files) return completed;
+
+  const env = expandEnv(source.envSources, values);
+  return { ...completed, ...env, files: projectFiles(source.files.absolute('.'), env.variables) };
 }
 
 /** Returns the values that the project's files have. @throws AppError `invalid` if one is missing, or they are too large */

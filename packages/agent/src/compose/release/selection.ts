@@ -12,7 +12,7 @@ import {
   withoutGroups,
   withStop,
 } from '#model';
-import { type ComposeProject, resolveCompose } from '../convert/convert.ts';
+import { type ComposeProject, namesUsedBy, resolveCompose } from '../convert/convert.ts';
 import { networkOwnerOf } from '../convert/network.ts';
 import { dependenciesOf } from '../convert/restart.ts';
 import { declaredMounts } from '../convert/volumes.ts';
@@ -127,7 +127,8 @@ export function narrowedPlan(
     all: ReadonlyMap<string, T>,
     keys: Pick<ReadonlySet<string>, 'has'> = services,
   ): Map<string, T> => new Map([...all].filter(([key]) => keys.has(key)));
-  const { builds, uploads, imagePlatforms } = plan.stack;
+  const { builds, uploads, imagePlatforms, spans } = plan.stack;
+  const traced = [...only(spans, bindingsOf(own)).values()].flat().map(({ Name }) => Name);
   return {
     ...plan,
     spec: { ...plan.spec, Meta, TaskGroups: merged(plan.spec.TaskGroups) },
@@ -142,5 +143,6 @@ export function narrowedPlan(
     items: only(plan.items, bindingsOf(own)),
     pulled: plan.pulled.filter((name) => findTaskGroup(own, name)),
     kept: keptNames,
+    usedNames: kept.length > 0 ? namesUsedBy(source, [...services], traced) : undefined,
   };
 }

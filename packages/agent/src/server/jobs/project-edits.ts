@@ -20,6 +20,7 @@ import {
   findProject,
   isSuccessfulRelease,
   type ProjectRow,
+  restoredInputs,
   type StateReader,
   type Tx,
   updateProject,
@@ -157,7 +158,7 @@ export function saveClusterValues(tx: Tx, job: Job, values: ProjectValues): void
     if (currentRelease(project)?.Status !== 'running') return project;
     return withCurrentRelease(project, {
       Files: { Keys: [], Replaced },
-      ...(source && { Kind: 'rollback', Commit: source.Commit, Inputs: source.Inputs }),
+      ...(source && { Kind: 'rollback', Commit: source.Commit, Inputs: restoredInputs(project, source) }),
     });
   });
   values.save(tx);

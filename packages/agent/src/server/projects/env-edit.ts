@@ -70,6 +70,7 @@ export async function editNames(
     const items = namedItems(job, project, values);
     const bound = bindingsOf(job);
     const fixed = currentRelease(project)?.Inputs.Fixed ?? [];
+    const released = new Map(currentRelease(project)?.Inputs.Values);
     const stored = storedValues(project, values);
     checkNamesAreEditable(changes, items, { job, stored });
     const tooLarge = environmentSizeError(
@@ -79,7 +80,7 @@ export async function editNames(
 
     // The job itself depends on such a name. The others wait with it, so that no rotation is applied by half.
     const NeedsRelease = [...given].some(
-      ([each, value]) => fixed.includes(each) && value !== stored.get(each),
+      ([each, value]) => fixed.includes(each) && value !== values.stored.get(released.get(each) ?? ''),
     );
     const isApplied = (each: string): boolean => changes.has(each) && !(NeedsRelease && given.has(each));
     const written = values.view();
@@ -104,7 +105,7 @@ export async function editNames(
       stored,
       untried: pendingEdits(project, job),
     });
-    const forgotten = forgottenNames(changes, items, { values, fixed });
+    const forgotten = forgottenNames(changes, items, { values, fixed, released });
     const started = editEnvironment(context, tx, {
       project: withoutValues({ ...project, NameEdits }, forgotten),
       values,
@@ -158,16 +159,21 @@ function recordedEdits(
   return [...values.nameEdits.filter(({ Name }) => !changes.has(Name)), ...added];
 }
 
-/** Returns the unset names that the cluster stops storing: those that nothing uses, or that have no edit to discard. */
+/** Returns the unset names that the cluster stops storing: those that nothing uses, or that have no value to return to. */
 function forgottenNames(
   changes: Changes,
   items: readonly NamedItem[],
-  { values, fixed }: { readonly values: ProjectValues; readonly fixed: readonly string[] },
+  {
+    values,
+    fixed,
+    released,
+  }: { values: ProjectValues; fixed: readonly string[]; released: ReadonlyMap<string, string> },
 ): string[] {
   const uses = Map.groupBy(nameUses(items), ({ name }) => name);
   const isUsed = (name: string): boolean => uses.has(name) || fixed.includes(name);
   const isEdited = (name: string): boolean =>
-    Boolean(values.nameEdits.findLast(({ Name }) => Name === name)?.Key) ||
+    (Boolean(values.nameEdits.findLast(({ Name }) => Name === name)?.Key) &&
+      (released.has(name) || fixed.includes(name))) ||
     uses.get(name)?.some(({ text, old = text }) => text !== old) === true;
   return [...changes].flatMap(([name, value]) =>
     value === null && !(isUsed(name) && isEdited(name)) ? name : [],
@@ -201,6 +207,9 @@ function checkNamesAreEditable(
     return !isRecorded && (isInBackup || plainTags.some(({ value }) => hasCopy(value, text)));
   };
 
+  const envFiles = [...stored.keys()].filter(isEnvFileName).join(', ');
+  const hint = envFiles && `. If it comes from an env_file that is gone, unset the stored copy: ${envFiles}`;
+
   for (const [name, value] of changes) {
     const own = uses.filter((use) => use.name === name);
     const changed = own.filter(({ key, text, old = text }) => bound.has(key) && text !== (value ?? old));
@@ -210,7 +219,7 @@ function checkNamesAreEditable(
         `only a release can change ${name} in all of its places, such as a route or a backup command: change it in your files, and run "compose up"`,
       );
     const canAdd = value !== null && /^[A-Za-z_]\w{0,127}$/.test(name) && !bound.has(name);
-    if (own.length === 0 && !canAdd && (!stored.has(name) || isEnvFileName(name)))
+    if (own.length === 0 && !canAdd && (!stored.has(name) || (value !== null && isEnvFileName(name))))
       throw new AppError(
         'invalid',
         `no value has the name ${name}: see "${composeCommand(job, 'env list')}"`,
@@ -222,7 +231,7 @@ function checkNamesAreEditable(
     )
       throw new AppError(
         'invalid',
-        `${name} overrides no value of the files: set it to an empty value, or remove it from the Compose file`,
+        `${name} overrides no value of the files: set it to an empty value, or remove it from your files${hint}`,
       );
 
     // No release traces what the shell or .env itself builds from a value.

@@ -26,8 +26,9 @@ import { must, systemRandom } from '#base';
 import {
   type ComposeProject,
   convertCompose,
+  expandEnv,
   projectFiles,
-  readProjectEnv,
+  readEnvText,
   releaseOptionsOf,
   withClusterValues,
 } from '#compose';
@@ -73,20 +74,26 @@ async function start(t: TestContext, env: string) {
     writeFileSync(join(directory, name), content);
   write('.env', env);
 
-  const convert = (services: Record<string, object>, top = {}, stored?: ComposeProject['cluster']) => {
+  const read = (services: Record<string, object>, top = {}, shell = {}): ComposeProject => {
     const sections = Object.entries(services).map(([name, each]) => [
       name,
       { image: 'app:1', restart: 'always', ...each },
     ]);
-    const variables = readProjectEnv(directory, undefined, {});
-    const stack = convertCompose({
+    const envSources = { shell, texts: [readEnvText(directory, undefined, shell)] };
+    const { variables } = expandEnv(envSources);
+    return {
       text: JSON.stringify({ name: JobID, services: Object.fromEntries(sections), ...top }),
       variables,
-      cluster: stored,
+      envSources,
       files: projectFiles(directory, variables),
       pushed: { images: new Map(), files: new Map() },
       node: { hostname: 'foobar' },
-    });
+    };
+  };
+  const convert = (services: Record<string, object>, top = {}, stored?: ComposeProject['cluster']) =>
+    requestOf({ ...read(services, top), cluster: stored });
+  const requestOf = (source: ComposeProject) => {
+    const stack = convertCompose(source);
     const { job } = parseJob(
       {
         source: stack.hcl,
@@ -111,19 +118,26 @@ async function start(t: TestContext, env: string) {
   /** Releases as the CLI does, which completes this checkout's values from the cluster. */
   const upFromCluster = async (
     services: Record<string, object>,
-    { mayRead = true, status = 'succeeded' } = {},
+    { mayRead = true, status = 'succeeded', shell = {} } = {},
   ) => {
     const value = async (route: unknown) => {
-      if (route === routes.project.get) return await project.get();
+      if (route === routes.project.get) return cluster.state.job('default', JobID) && (await project.get());
       if (!mayRead) throw new ApiError(403, 'Permission denied');
       return (await cluster.call(Variables_Read, { Path: 'nomad/jobs/shop', ByName: true })).Data;
     };
-    const source = { text: `name: ${JobID}`, variables: readProjectEnv(directory, undefined, {}) };
-    const completed = await withClusterValues({ client: { value } } as never, source);
-    return await project.ends(
-      cluster.call(Project_Release, convert(services, {}, completed.cluster)),
-      status,
+    const request = requestOf(
+      await withClusterValues({ client: { value } } as never, read(services, {}, shell)),
     );
+    const Options = { ...request.Options, Files: { Compose: ['compose.yaml'], Env: [] } };
+    return await project.ends(cluster.call(Project_Release, { ...request, Options }), status);
+  };
+  /** The CLI of Serai 0.6.0 traces names, and sends no values. */
+  const upWithoutValues = (services: Record<string, object>) => {
+    const {
+      Options: { Values: _, ...Options },
+      ...request
+    } = convert(services);
+    return project.ends(cluster.call(Project_Release, { ...request, Options }));
   };
   const remove = (name: string): void => rmSync(join(directory, name));
   const set = async (Items: Record<string, string>, Unset: string[] = []): Promise<void> => {
@@ -141,7 +155,20 @@ async function start(t: TestContext, env: string) {
       expected,
     );
   };
-  return { cluster, node, project, write, remove, convert, up, upFromCluster, set, rollback, reads };
+  return {
+    cluster,
+    node,
+    project,
+    write,
+    remove,
+    convert,
+    up,
+    upFromCluster,
+    upWithoutValues,
+    set,
+    rollback,
+    reads,
+  };
 }
 
 const app = { environment: { PW: '$PW' } };
@@ -459,7 +486,7 @@ for (const mayRead of [true, false])
 
     await set({}, ['KEY', 'LEVEL']);
     await upFromCluster({ web }, { mayRead });
-    await reads(users, 'u:a b@db', 'info', 'default', '', 'yes');
+    await reads(users, 'u:rotated@db', 'info', 'default', '', 'yes');
     assert.doesNotMatch(JSON.stringify(cluster.job(JobID)), /unreadable/);
   });
 
@@ -491,15 +518,111 @@ test('a public value and an env_file come from the cluster, only for a token tha
   assert.equal(image(), 'app:3');
 });
 
-test('unsetting a name that only had a default returns to it, also after a release without .env', async (t) => {
+test('unsetting a name that only had a default returns to it, at the latest with the next release', async (t) => {
   const { up, upFromCluster, set, reads } = await start(t, '');
   const web = { environment: { DEBUG: '${DEBUG:-false}' } };
   await up({ web });
   await set({ DEBUG: 'true' });
-  await upFromCluster({ web });
   await set({}, ['DEBUG']);
   await reads('false');
-  assert.match(await upFromCluster({ web }), /Nothing has changed/);
+
+  await set({ DEBUG: 'true' });
+  await upFromCluster({ web });
+  await set({}, ['DEBUG']);
+  await upFromCluster({ web });
+  await reads('false');
+});
+
+test('an unset does not return to a value that the files of the last release no longer had', async (t) => {
+  const { write, upFromCluster, set, reads } = await start(t, 'PW=retired');
+  await upFromCluster({ web: app });
+  await set({ PW: 'rotated' });
+  write('.env', '');
+  await upFromCluster({ web: app });
+  await set({}, ['PW']);
+  await reads('rotated');
+  assert.match(await upFromCluster({ web: app }), /Nothing has changed/);
+});
+
+for (const isUsed of [true, false])
+  test(`a line of .env is built from a stored value that ${isUsed ? 'a' : 'no'} service uses`, async (t) => {
+    const { write, upFromCluster, reads } = await start(t, 'URL=u:${PW}@db');
+    const web = { environment: { URL: '$URL', ...(isUsed && { Z: '$PW' }) } };
+    await upFromCluster({ web }, { shell: { PW: 'secret' } });
+    assert.match(await upFromCluster({ web }), /Nothing has changed/);
+    await assert.rejects(upFromCluster({ web }, { mayRead: false }), /needs PW from the cluster/);
+
+    write('.env', 'PW=${PW}\nURL=u:${PW}@other');
+    await upFromCluster({ web });
+    await reads('u:secret@other', ...(isUsed ? ['secret'] : []));
+  });
+
+test('a line of .env that is also an env_file is stored by its name', async (t) => {
+  const { remove, upFromCluster, reads } = await start(t, 'PW=secret');
+  const web = { env_file: '.env' };
+  await upFromCluster({ web });
+  remove('.env');
+  await upFromCluster({ redis: { command: 'run ${PW:-changeme}' }, web });
+  await reads('secret', 'secret');
+});
+
+test('a stored value does not replace its namesake in an env_file', async (t) => {
+  const { write, remove, upFromCluster } = await start(t, 'PW=of-project');
+  write('web.env', 'PW=of-web');
+  await upFromCluster({ web: { env_file: 'web.env' } });
+  remove('.env');
+  assert.match(await upFromCluster({ web: { env_file: 'web.env' } }), /Nothing has changed/);
+});
+
+test('no value of a 0.6.0 release falls to its default, also after a rollback to it', async (t) => {
+  const { project, write, upFromCluster, upWithoutValues, rollback, reads } = await start(t, 'KEY=real');
+  const web = (level: string) => ({ environment: { KEY: '${KEY:-dev}', LEVEL: `\${LEVEL:-${level}}` } });
+  await upWithoutValues({ web: web('info') });
+  write('.env', '');
+  assert.match(await upFromCluster({ web: web('info') }, { status: 'failed' }), /the value of KEY, which/);
+
+  await upFromCluster({ web: { ...web('info'), image: 'app:2' } }, { shell: { KEY: 'real' } });
+  await rollback();
+  assert.deepEqual((await project.get()).Files?.Compose, ['compose.yaml']);
+  await upFromCluster({ web: web('warn') });
+  await reads('real', 'warn');
+});
+
+test("a rollback keeps the values that were added since, and restores its release's defaults", async (t) => {
+  const { upFromCluster, rollback, reads } = await start(t, '');
+  const web = { environment: { LEVEL: '${LEVEL:-info}' } };
+  await upFromCluster({ web });
+  await upFromCluster({ web, worker: app }, { shell: { LEVEL: 'debug', PW: 'secret' } });
+  await rollback();
+  await upFromCluster({ web, worker: app });
+  await reads('info', 'secret');
+});
+
+test('repeating the edit of a fixed name still waits for a release', async (t) => {
+  const { cluster, up, reads } = await start(t, 'PW=a.test');
+  await up({ web: routed({}, '${PW}') });
+  for (const PW of ['b.test', 'b.test', 'a.test']) {
+    const { NeedsRelease } = await cluster.call(Project_Env, { JobID, Items: { PW } });
+    assert.equal(NeedsRelease, PW === 'b.test');
+    await reads('a.test');
+  }
+});
+
+test('a variable that was passed once, and the copy of an env_file, can be deleted', async (t) => {
+  const { write, remove, upFromCluster, set, reads } = await start(t, 'PW=kept');
+  const web = { environment: ['DEBUG', 'PW'], env_file: [{ path: 'local.env', required: false }] };
+  write('local.env', 'TRACE=on');
+  await upFromCluster({ web }, { shell: { DEBUG: '1' } });
+  remove('local.env');
+  await set({}, ['DEBUG']);
+  await upFromCluster({ web });
+  await reads('kept', 'on');
+
+  await assert.rejects(set({}, ['TRACE']), /unset the stored copy: file:local.env/);
+  await assert.rejects(set({ 'file:local.env': 'TRACE=off' }), /no value has the name/);
+  await set({}, ['file:local.env']);
+  await upFromCluster({ web });
+  await reads('kept');
 });
 
 test('no generated name is listed, and a build gets no stand-in and stores no secret', async (t) => {

@@ -6,7 +6,6 @@ import { AppError } from '#base';
 import {
   bindingsOf,
   composeCommand,
-  type FilledValue,
   isEnvFileName,
   itemUses,
   missingSecretError,
@@ -54,6 +53,7 @@ export function mergeValues(state: StateReader, job: Job, sources: ValueSources)
   const edits = new Map([...allEdits].filter(([, { value }]) => value !== undefined));
 
   const ofFiles = addItems(project, job, sources);
+  checkNoValueFallsToDefault(project, job, ofFiles, sources);
   const texts = values.textsIn(ofFiles.values());
   const keys = new Map<string, string>();
   const notes: string[] = [];
@@ -109,7 +109,7 @@ export function mergeValues(state: StateReader, job: Job, sources: ValueSources)
 
 /**
  * Adds the files' items to `values`, and returns their keys. A name that the conversion has taken from the cluster gets
- * the text that the files last had, since the conversion may have used a stand-in, or a value that was set since.
+ * its stored value, since the conversion may have used a stand-in, or a value that was replaced since.
  */
 function addItems(
   project: ProjectRow | undefined,
@@ -117,7 +117,6 @@ function addItems(
   { files, values, options }: ValueSources,
 ): Map<string, string> {
   const stored = storedValues(project, values);
-  const edits = nameEdits(project, values);
   const taken = new Map(Object.entries(options.ClusterValues ?? {}));
   for (const [name, value] of taken) {
     if (value === stored.get(name) || isEnvFileName(name)) continue;
@@ -127,28 +126,51 @@ function addItems(
       : new AppError('conflict', `${name} has changed in the cluster since the files were read: try again`);
   }
 
-  const before = new Map(project?.FileKeys);
   const spans = new Map(Object.entries(options.Spans ?? {}));
-  const completed = (item: string, given: FilledValue): FilledValue =>
-    refilled(given, (name) => {
-      if (!taken.has(name) || options.FixedVariables?.includes(name)) return undefined;
-      const edit = edits.get(name);
-      // An empty value may have selected a default.
-      if (edit?.value === undefined) return taken.get(name) === '' ? undefined : stored.get(name);
-      return spanTexts(values.filled(before.get(item))).get(name) ?? edit.ofFiles[0];
-    });
+  // Any other text is a default, or an env file's own.
+  const storedText = (name: string, text: string) =>
+    taken.get(name) === text ? stored.get(name) : undefined;
 
   const read = bindingsOf(job);
   const keys = new Map<string, string>();
   for (const [item, text] of files) {
     if (!read.has(item)) continue;
-    const own = completed(item, { value: text, spans: spans.get(item) ?? [] });
+    const own = refilled({ value: text, spans: spans.get(item) ?? [] }, storedText);
     const untraced =
       own.value.includes(standInSuffix) && taken.keys().find((name) => own.value.includes(standInFor(name)));
     if (untraced) throw new AppError('denied', unreadableValueError(untraced));
     keys.set(item, values.add(item, own.value, spans.has(item) ? own.spans : null));
   }
   return keys;
+}
+
+/**
+ * Until a project has recorded its files, it may run with values that it doesn't store by name. Its items don't say
+ * whether a text was such a value or a default, so they can't complete a release.
+ * @throws AppError `invalid` if the default of a name that the release lacks would replace another text
+ */
+function checkNoValueFallsToDefault(
+  project: ProjectRow | undefined,
+  job: Job,
+  keys: ReadonlyMap<string, string>,
+  { values, options }: ValueSources,
+): void {
+  const inputs = currentRelease(project)?.Inputs;
+  if (!inputs || inputs.Files || !options.Files) return;
+  const known = Object.keys({ ...options.Values, ...options.ClusterValues });
+  const lost = [...keys].flatMap(([item, key]) => {
+    const live = spanTexts(values.filled(values.keyOf(item)));
+    return [...spanTexts(values.filled(key))].flatMap(([name, text]) =>
+      inputs.Variables.includes(name) && !known.includes(name) && (live.get(name) ?? text) !== text
+        ? name
+        : [],
+    );
+  });
+  if (lost.length > 0)
+    throw new AppError(
+      'invalid',
+      `a default would replace the value of ${[...new Set(lost)].join(', ')}, which no release has stored yet: release once with a value in .env or the environment. To print the running values, run "${composeCommand(job, 'env export')}"`,
+    );
 }
 
 /**

@@ -33,6 +33,7 @@ import {
 } from '#state';
 import { withConfinement } from '../admission/confinement.ts';
 import { nextVersion, registerJob } from '../jobs/job-writes.ts';
+import { storedValues } from '../jobs/project-edits.ts';
 import { ProjectValues } from '../jobs/project-values.ts';
 import { releaseDraftPurpose } from '../keyring/sealed-fields.ts';
 import type { ProjectName } from './context.ts';
@@ -147,12 +148,13 @@ function planRelease(
     keys.has(name) ? !files.has(name) : earlier?.External?.includes(name),
   );
   const Fixed = Options.FixedVariables ?? earlier?.Fixed;
-  const Values = givenValues(earlier?.Values ?? [], options, values);
-  const sourceFiles = Options.Files ?? earlier?.Files;
+  const { Values, Variables } = recordedValues(project, options, values);
+  // Recorded files also say that all values are stored, which takes a release of all services.
+  const sourceFiles = Options.UsedNames && !earlier?.Files ? undefined : (Options.Files ?? earlier?.Files);
   const Inputs = {
     ...(sourceFiles && { Files: sourceFiles }),
     Optional: Options.OptionalGroups ?? [],
-    Variables: Options.Variables ?? [],
+    Variables,
     ...(Fixed?.length ? { Fixed } : {}),
     ...(Values.length > 0 && { Values }),
     External,
@@ -194,22 +196,29 @@ function planRelease(
 }
 
 /**
- * Adds the variables and env files that a release was given to `values`, and returns their keys with the `earlier` ones.
- * A variable stays until it is unset, and an env file until no service names it.
+ * Adds the variables and env files that a release uses to `values`, and returns their keys with the earlier ones. A
+ * variable stays until it is unset, and an env file also until no service names it.
  */
-function givenValues(
-  earlier: ItemKeys,
-  { Values, ClusterValues, FixedVariables }: ReleaseOptions,
+function recordedValues(
+  project: ProjectRow | undefined,
+  { Values, ClusterValues, FixedVariables, Variables, UsedNames }: ReleaseOptions,
   values: ProjectValues,
-): ItemKeys {
-  const taken = new Map(Object.entries(ClusterValues ?? {}));
-  const kept = earlier.filter(([name]) => !isEnvFileName(name) || taken.has(name));
-  // A value that was set in the cluster is part of the job from now on, so `env unset` can't take it back.
-  const fixed = [...taken].filter(([name]) => FixedVariables?.includes(name));
-  const added = [...Object.entries(Values ?? {}), ...fixed].map(
-    ([name, value]) => [name, values.add(interpolatedName, value)] as const,
+): { readonly Values: ItemKeys; readonly Variables: readonly string[] } {
+  const earlier = currentRelease(project)?.Inputs;
+  const isUsed = (name: string): boolean => UsedNames?.includes(name) ?? true;
+  const taken = new Set(Object.keys(ClusterValues ?? {}));
+  const keys = new Map(
+    earlier?.Values?.filter(([name]) => !isEnvFileName(name) || taken.has(name) || !isUsed(name)),
   );
-  return [...new Map([...kept, ...added])];
+  // A value that was set in the cluster replaces the one that the files no longer have, so `env unset` can't return to it.
+  const adopted = [...storedValues(project, values)].filter(
+    ([name]) => taken.has(name) && (keys.has(name) || FixedVariables?.includes(name)),
+  );
+  for (const [name, value] of [...Object.entries(Values ?? {}), ...adopted])
+    if (isUsed(name)) keys.set(name, values.add(interpolatedName, value));
+
+  const ofOthers = earlier?.Variables.filter((name) => !isUsed(name)) ?? [];
+  return { Values: [...keys], Variables: [...(Variables ?? []).filter(isUsed), ...ofOthers] };
 }
 
 /** Returns the groups whose images a release pulls. An unplaced one skips an optional pull, which would block the release. */

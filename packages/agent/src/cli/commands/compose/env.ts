@@ -3,7 +3,7 @@
 import { type Project, type ProjectEnvName, routes, unlessStatus } from '@serai/api';
 import { AppError, UsageError } from '#base';
 import { envFileLine, parseEnvFile } from '#compose';
-import { maxProjectEnvironmentBytes } from '#model';
+import { isEnvFileName, maxProjectEnvironmentBytes } from '#model';
 import { type CommandContext, defineCommand, incompleteExitCode } from '../../command.ts';
 import { formatList } from '../../output/ui.ts';
 import { awaitProject } from './follow.ts';
@@ -19,13 +19,18 @@ export const list = defineCommand({
   usage: 'compose env list [options]',
   help: `
 Lists the names in a project's environment with the services that use them, and no values. A name is "fixed" if only
-"compose up" can change it in all of its places, as in an image's tag.`,
+"compose up" can change it in all of its places, as in an image's tag. A name such as "file:web.env" is the
+cluster's copy of an env_file.`,
   flags: { ...composeGlobalFlags, json: { kind: 'bool', help: 'Print JSON.' } },
   usesApi: true,
   run: async (context, flags, args) => {
     if (args.length > 0) throw new UsageError('this command takes no arguments');
-    const { EnvNames } = await readProject(await selectedComposeJob(context, flags));
-    const names = (EnvNames ?? []).map(({ Places: _, ...name }) => name);
+    const { EnvNames, StoredValues } = await readProject(await selectedComposeJob(context, flags));
+    const file = { Services: [], State: 'stored', IsEdited: false, IsBinary: false, IsVariable: false };
+    const names = [
+      ...(EnvNames ?? []).map(({ Places: _, ...name }) => name),
+      ...(StoredValues ?? []).flatMap(({ Name }) => (isEnvFileName(Name) ? { Name, ...file } : [])),
+    ];
 
     const rows = names.map(({ Name, Services, State, IsEdited }) => [
       Name,
@@ -122,8 +127,8 @@ export const unset = defineCommand({
   usage: 'compose env unset [options] <name>...',
   help: `
 Discards values that were set in the cluster, so that services get those of the last "compose up" again, and waits
-for the rollout. Any other value is deleted from the cluster, so that the next release has only what its files say.
-Only the Compose file removes a variable from a service.`,
+for the rollout. Any other value, or the copy of an env_file, is deleted from the cluster, so that the next release
+has only what its files say. Only the Compose file removes a variable from a service.`,
   flags: composeGlobalFlags,
   usesApi: true,
   flagsAnywhere: true,
@@ -209,7 +214,7 @@ async function applyEnvChange(
   const up = `"${session.suggested('up')}"`;
   for (const name of Object.keys(body.Items))
     session.step(NeedsRelease ? `Stored ${name}: it applies with the next ${up}` : setText(name, after));
-  for (const name of body.Unset) session.step(unsetText(name, before, after));
+  for (const name of body.Unset) session.step(unsetText(name, before, after, Boolean(operation)));
   return NeedsRelease ? incompleteExitCode : 0;
 }
 
@@ -228,10 +233,11 @@ function setText(name: string, project: Project): string {
     : `Set ${name}${reachText(row)}`;
 }
 
-function unsetText(name: string, before: Project, after: Project): string {
+function unsetText(name: string, before: Project, after: Project, hasRollout: boolean): string {
   const row = rowOf(after, name);
   if (!row) return `Deleted ${name}`;
-  return rowOf(before, name)?.IsEdited
-    ? `Returned ${name} to the value of the files${reachText(row)}`
+  const isStored = after.StoredValues?.some(({ Name }) => Name === name);
+  return rowOf(before, name)?.IsEdited && (isStored || hasRollout || row.State !== 'live')
+    ? `Returned ${name} to the value of the last release${reachText(row)}`
     : `Deleted ${name}: services keep its value until the next release`;
 }

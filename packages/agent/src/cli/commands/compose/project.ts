@@ -12,10 +12,12 @@ import {
   composeEnvFiles,
   composeNames,
   defaultEnvPaths,
+  expandEnv,
   findComposeFiles,
   findComposeJob,
   maxComposeBytes,
   projectFiles,
+  readEnvText,
   readProjectEnv,
   requireComposeJob,
 } from '#compose';
@@ -174,7 +176,8 @@ export async function readComposeProject(
   const env = name ? { ...context.env, COMPOSE_PROJECT_NAME: name } : context.env;
   const base = projectDirectory(cwd, flags);
   // Without -f, Compose reads the .env of the working directory first, and it overrides that of the project.
-  const outer = given.length > 0 ? env : readProjectEnv(base ?? cwd, envFiles, env);
+  const outerText = given.length > 0 ? '' : readEnvText(base ?? cwd, envFiles, env);
+  const outer = expandEnv({ shell: env, texts: [outerText] }).variables;
   const found = given.length > 0 ? [] : findComposeFiles(base ?? cwd, outer);
   const names = [...given, ...found.map((name) => (base ? resolve(base, name) : name))];
   if (names.length === 0)
@@ -194,7 +197,8 @@ export async function readComposeProject(
 
   const [first = { text: '' }, ...overrides] = texts;
   const directory = base ?? dirname(resolve(cwd, names[0] ?? '-'));
-  const variables = readProjectEnv(directory, envFiles, outer);
+  const envSources = { shell: env, texts: [outerText, readEnvText(directory, envFiles, outer)] };
+  const { variables } = expandEnv(envSources);
   const files = projectFiles(directory, variables);
   const envPaths = envFiles ?? defaultEnvPaths(directory, outer);
   const isFile = (path: string): boolean => statSync(path, { throwIfNoEntry: false })?.isFile() === true;
@@ -202,7 +206,16 @@ export async function readComposeProject(
     Compose: names.map((each) => (each === '-' ? each : pathInProject(directory, resolve(cwd, each)))),
     Env: (envFiles ?? envPaths.filter(isFile)).map((path) => pathInProject(directory, path)),
   };
-  return { ...first, overrides, variables, envPaths, paths, files, directoryName: basename(directory) };
+  return {
+    ...first,
+    overrides,
+    variables,
+    envSources,
+    envPaths,
+    paths,
+    files,
+    directoryName: basename(directory),
+  };
 }
 
 /** Reads the Compose project that `-file` selects, with the profiles of `-profile`. */

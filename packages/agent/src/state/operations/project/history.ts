@@ -144,7 +144,7 @@ function withVersion(state: StateReader, project: ProjectRow, job: Job): Project
     Changes: releaseChanges(jobOfRelease(state, project, successful.at(-1)), job),
     JobVersion: job.Version,
     OperationID: '',
-    Inputs: restored?.Inputs ?? inputsOf(project),
+    Inputs: restored ? restoredInputs(project, restored) : inputsOf(project),
     Edited: editedIn(project, job),
     Files: assumedFileValues(project, jobOfRelease(state, project, successful.at(-1)), job),
   };
@@ -160,6 +160,14 @@ function withVersion(state: StateReader, project: ProjectRow, job: Job): Project
 function inputsOf(project: ProjectRow): ReleaseInputs {
   const { External: _, ...inputs } = currentRelease(project)?.Inputs ?? { Variables: [] };
   return inputs;
+}
+
+/** Returns the inputs of a rollback to a release. The files and values that it has no record of stay as they are. */
+export function restoredInputs(project: ProjectRow, { Inputs }: ReleaseRow): ReleaseInputs {
+  const { Files, Values = [] } = inputsOf(project);
+  // A release that has recorded its files has also stored every value, and so had defaults for its other variables.
+  const later = Values.filter(([name]) => !(Inputs.Files && Inputs.Variables.includes(name)));
+  return { ...(Files && { Files }), ...Inputs, Values: [...new Map([...later, ...(Inputs.Values ?? [])])] };
 }
 
 /** Returns the names of the current release's variable items whose values are known to come from its files. */

@@ -51,7 +51,7 @@ export function healthcheckBlock({ section }: ComposeService, { remark }: Servic
   const times = ['interval', 'timeout', 'start_period', 'start_interval'].flatMap((key) => {
     const text = scalarString(health[key]) || '0s';
     const ns = parseDuration(text) ?? -1;
-    if (ns < 0) remark(`"healthcheck.${key}" ${text} is left out: it is not a duration such as 10s`);
+    if (ns < 0) remark(`"healthcheck.${key}" is ${text}, not a duration such as 10s`, 'error');
     return attribute(key, ns > 0 ? text : undefined);
   });
   const retries = Math.floor(Number(scalarString(health['retries'])));

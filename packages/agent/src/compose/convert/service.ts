@@ -145,9 +145,10 @@ function imageOf(
 
 function commandOf(
   service: YamlMapping,
-  { remark, earlier, serviceName }: ServiceContext,
+  context: ServiceContext,
   environment: ServiceEnvironment,
 ): HclNode[] {
+  const { remark, findings, earlier, serviceName } = context;
   const isCleared = (key: string): boolean =>
     service[key] !== undefined && service[key] !== null && commandWords(service[key]).join('') === '';
   const before = earlier?.get(serviceName)?.task?.Config;
@@ -158,8 +159,11 @@ function commandOf(
   );
   // The command replaces the image's entrypoint, which also works on clients that ignore `entrypoint = []`.
   if (isCleared('entrypoint') && words.length > 0) return [...attribute('entrypoint', words)];
-  for (const key of ['entrypoint', 'command'].filter(isCleared))
-    remark(`the empty "${key}" is left out: the image's own applies`);
+  if (isCleared('entrypoint'))
+    findings.push(
+      rejection(context, 'entrypoint', 'an empty "entrypoint" is supported only with a "command": add that'),
+    );
+  if (isCleared('command')) remark(`the empty "command" is left out: the image's own applies`);
   // An empty `command` would be left out, but `args` alone also replaces the image's command.
   const [command, ...args] = words[0] === '' && !isCleared('command') ? ['', ...words] : words;
   return [
@@ -228,7 +232,7 @@ function containerOf(
 }
 
 function processOptions(service: YamlMapping, context: ServiceContext): HclNode[] {
-  const { remark, findings } = context;
+  const { findings } = context;
   const namespace = (key: string): readonly HclNode[] => {
     const mode = scalarString(service[key]);
     if (!mode?.includes(':')) return attribute(`${key}_mode`, mode);
@@ -237,7 +241,10 @@ function processOptions(service: YamlMapping, context: ServiceContext): HclNode[
     return [];
   };
   const score = numberOf(service['oom_score_adj']) ?? 0;
-  if (score < 0) remark(`"oom_score_adj" ${score} is left out: a task can only raise its score`);
+  if (score < 0) {
+    const problem = `"oom_score_adj" ${score} is not supported: a task can only raise its score, so raise those of the other services`;
+    findings.push(rejection(context, 'oom_score_adj', problem));
+  }
   const limits = mappingOf(mappingOf(mappingOf(service['deploy'])['resources'])['limits']);
   return [
     ...cpuLimitOf(service, numberOf(limits['cpus'] ?? service['cpus']) ?? 0),
@@ -390,6 +397,14 @@ function gpusOf(service: YamlMapping, context: ServiceContext): HclNode[] {
       findings.push(rejection(context, at < gpus.length ? 'gpus' : 'reservations.devices', problem));
       return [];
     }
+    if (request['device_ids'])
+      findings.push(
+        rejection(
+          context,
+          'device_ids',
+          '"device_ids" is not supported: the scheduler chooses the GPUs, so set "count"',
+        ),
+      );
     const count = Math.max(1, numberOf(request['count']) ?? 1);
     remark(`reserves ${count} of the node's GPUs for itself`);
     return [block('device', ['nvidia/gpu'], attribute('count', count))];

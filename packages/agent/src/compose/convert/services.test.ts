@@ -109,6 +109,16 @@ test('every key that is not converted is reported, at any depth', () => {
   );
 });
 
+test('a value that would lose its effect is rejected', () => {
+  for (const [a, named] of [
+    [{ entrypoint: [] }, /an empty "entrypoint"/],
+    [{ oom_score_adj: -500 }, /"oom_score_adj" -500/],
+    [{ gpus: [{ device_ids: ['1'] }] }, /"device_ids"/],
+    [{ healthcheck: { start_period: 'soon' } }, /"healthcheck.interval" is soon/],
+  ] as const)
+    assert.match(convert({ a }).findings.find(({ kind }) => kind === 'error')?.text ?? '', named);
+});
+
 test('a rejected key is accepted with a value that changes nothing', () => {
   const isRejected = (a: object, driver_opts = {}): boolean =>
     convert({ a }, { networks: { n: { driver_opts } } }).findings.some(({ kind }) => kind === 'error');

@@ -12,6 +12,8 @@ const attributes = {
   confinedRawExec: 'driver.raw_exec.confines',
   /** Runs `post_start` commands, several `pre_stop` commands, and those with settings of their own. */
   taskCommands: 'serai.task_commands',
+  /** Keeps the Docker containers of Compose services when they stop. Podman's are not kept. */
+  keptContainers: 'driver.docker.keeps_containers',
   /** Lets Docker tasks mount the host's time zone files. */
   timeZoneMounts: 'driver.docker.volumes.time_zone',
 } as const;

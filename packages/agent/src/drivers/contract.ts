@@ -101,6 +101,8 @@ export interface Mount {
   readonly propagation: 'private' | 'host-to-task' | 'bidirectional';
   /** Whether the client has generated the file for this task or group, so that a driver may relabel it. */
   readonly isGenerated?: true;
+  /** Whether the same mount has another source in each allocation. A generated file always has. */
+  readonly isOfAllocation?: true;
   /** Whether it is an empty volume that starts with the image's files and owner at `target`, as a Docker volume does. */
   readonly isNew?: true;
   /** Whether it gets only that owner, since it stands for a bind mount, which hides the image's files. */
@@ -331,6 +333,8 @@ export interface KeptTasks {
   list(): Promise<string[]>;
   /** Kills those that run, and returns the number of tasks among them. */
   stop(firstAllocId: string, isIdle: () => boolean): Promise<number>;
+  /** Returns where those that don't run use the disk, as `TaskDriver.diskFootprint` does. */
+  footprints(firstAllocId: string, device: number): Promise<DiskFootprint[]>;
   /** Removes them with their files. */
   remove(firstAllocId: string, isIdle: () => boolean): Promise<void>;
 }

@@ -13,6 +13,7 @@ export {
   withoutRecipeCommands,
 } from './backup-recipes.ts';
 export * from './bexpr/filter.ts';
+export { defaultDisk } from './canonicalize/group.ts';
 export { mapGroupsInSlices } from './canonicalize/group-slices.ts';
 export {
   isAddedByNomad,

@@ -1,7 +1,15 @@
 // SPDX-License-Identifier: MPL-2.0
 // The generic scheduler, for service and batch jobs.
 
-import type { Allocation, AllocMetric, Deployment, DesiredUpdates, Job, TaskGroup } from '@serai/api';
+import {
+  type Allocation,
+  type AllocMetric,
+  type Deployment,
+  type DesiredUpdates,
+  type Job,
+  nodeSupports,
+  type TaskGroup,
+} from '@serai/api';
 import { matchesAnyGlob } from '#base';
 import {
   deploysVersion,
@@ -211,8 +219,9 @@ class GenericAttempt {
     if (!job) return 0;
     this.#queued.set(group.Name, (this.#queued.get(group.Name) ?? 0) + 1);
     const version = `${job.Version}/${group.Name}`;
-    // Each member of a replicated volume has its own node, so one's failure says nothing about the next.
-    if (this.#failedVersions.has(version) && !replicatedVolume(group) && !wanted.mayStopFirst) {
+    // Each member of a replicated volume, and each kept container, has its own node: one's failure says nothing about the next.
+    const hasOwnNode = replicatedVolume(group) || groupRelease(job, group.Name)?.IsRestart;
+    if (this.#failedVersions.has(version) && !hasOwnNode && !wanted.mayStopFirst) {
       this.#failures.coalesce(group);
       return 0;
     }
@@ -247,7 +256,9 @@ class GenericAttempt {
 
   /** Gives a new allocation of a Compose service the containers that its instance has on the node, or else its own. */
   #withContainers(job: Job, placement: Placement, alloc: Allocation): Allocation {
-    if (!keepsContainers(job, placement.group) || !this.#input.state.hasCurrentSchema?.()) return alloc;
+    const { state } = this.#input;
+    if (!keepsContainers(job, placement.group) || !state.hasCurrentSchema?.()) return alloc;
+    if (!nodeSupports(state.node(alloc.NodeID), 'keptContainers')) return alloc;
     const holder = this.#containerHolder(job, placement);
     return {
       ...alloc,
@@ -302,22 +313,23 @@ class GenericAttempt {
 
   #requestOf(job: Job, placement: Placement, deploymentId: string | undefined): PlaceRequest {
     const { group, previous } = placement;
+    const holder = this.#containerHolder(job, placement);
     return {
       job,
       group,
       name: placement.name,
       penalty: previous ? avoidedNodes(previous, placement.reschedule === true) : [],
       leavingNode: placement.surge?.NodeID,
-      preferredNode: this.#preferredNode(job, placement),
+      preferredNode: this.#preferredNode(job, placement, holder),
+      containerNode: isRestarted(holder, job) ? holder?.NodeID : undefined,
       row: this.#rowOf(placement, deploymentId),
     };
   }
 
-  #preferredNode(job: Job, placement: Placement): string | undefined {
+  #preferredNode(job: Job, placement: Placement, holder: Allocation | undefined): string | undefined {
     const { group, previous, surge, stopPrevious } = placement;
     const staysOnNode = !previous || stopPrevious === stopReason.updating;
-    const holder = staysOnNode ? this.#containerHolder(job, placement) : undefined;
-    if (holder && !holder.DesiredTransition.MoveTo) return holder.NodeID;
+    if (holder && staysOnNode && !holder.DesiredTransition.MoveTo) return holder.NodeID;
     if (keepsFiles(group) || hasImagesThere(placement) || staysAtItsPorts(placement)) return previous?.NodeID;
     return (previous ?? surge)?.DesiredTransition.MoveTo ?? addressNode(job, placement);
   }
@@ -353,12 +365,13 @@ class GenericAttempt {
 const replacedBy = ({ previous, stopPrevious }: Placement): Allocation | undefined =>
   stopPrevious === undefined ? undefined : previous;
 
-/** Whether a job version replaces an allocation only to start its containers again. */
+/** Whether a job version replaces an allocation only to start its containers again. A drain or a lost node comes first. */
 const isRestarted = (alloc: Allocation | undefined, job: Job): boolean =>
   alloc !== undefined &&
   isRecreated(alloc, job) &&
   passesContainersOn(alloc, job) &&
-  !alloc.DesiredTransition.Migrate;
+  !alloc.DesiredTransition.Migrate &&
+  !['lost', 'unknown'].includes(alloc.ClientStatus);
 
 const staysAtItsPorts = ({ group, stopPrevious }: Placement): boolean =>
   handsOver(group) && stopPrevious === stopReason.updating;

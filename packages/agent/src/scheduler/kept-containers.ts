@@ -9,6 +9,7 @@ import {
   groupRelease,
   isProjectJob,
   isRecreated,
+  isServerTerminal,
   isSinceStart,
   isTerminal,
   runsOnce,
@@ -27,13 +28,22 @@ const supersededReasons: readonly string[] = [
   stopReason.reconnected,
 ];
 
+/** Whether an allocation was stopped before it could take over from an older one, which ran at least as long. */
+const gaveWayTo = (old: Allocation, alloc: Allocation): boolean =>
+  isServerTerminal(alloc) &&
+  !alloc.DeploymentStatus?.Healthy &&
+  old.CreateIndex < alloc.CreateIndex &&
+  old.NextAllocation === '' &&
+  (!isServerTerminal(old) || old.AllocModifyIndex >= alloc.AllocModifyIndex);
+
 /** Returns the allocation that an instance has, or had last. `allocs` are those of its job. */
 export function latestOfInstance(allocs: readonly Allocation[], name: string): Allocation | undefined {
-  return allocs
+  const own = allocs
     .filter(
       ({ Name, DesiredDescription }) => Name === name && !supersededReasons.includes(DesiredDescription),
     )
-    .sort((a, b) => b.CreateIndex - a.CreateIndex)[0];
+    .sort((a, b) => b.CreateIndex - a.CreateIndex);
+  return own.find((alloc) => !own.some((old) => gaveWayTo(old, alloc)));
 }
 
 /** Whether the successor of an allocation in a job version gets its containers, if it is placed on the same node. */

@@ -59,6 +59,8 @@ export interface PlaceRequest {
   readonly preferredNode?: string | undefined;
   /** Limits the placement to the nodes for which it is true. */
   readonly only?: (node: Node) => boolean;
+  /** The node with the containers that it must start again. Only its volumes can take it to another. */
+  readonly containerNode?: string | undefined;
   /** The allocations whose static ports it takes over. Nothing is preempted for it. */
   readonly beside?: readonly Allocation[];
   /** other fields of the new row */
@@ -125,7 +127,7 @@ export class Placer {
     if (QuotaExhausted)
       return { kind: 'failed', metric: { ...ranking.metric({ failed: true }), QuotaExhausted } };
     const rows = (request.penalty ?? []).flatMap((id) => this.fleet.rowOf(id) ?? []);
-    const rule = hasVolumes ? this.#volumeRule(request) : undefined;
+    const rule = this.#withContainerNode(request, hasVolumes ? this.#volumeRule(request) : undefined);
     const select = {
       penalty: rows,
       leaving: request.leavingNode === undefined ? undefined : this.fleet.rowOf(request.leavingNode),
@@ -257,13 +259,7 @@ export class Placer {
   }
 
   /** Builds the volume checks that vary within a node class: other writers, and the group's sticky volumes. */
-  #volumeRule({
-    job,
-    group,
-    name,
-  }: Pick<PlaceRequest, 'job' | 'group' | 'name'>):
-    | { readonly accept: (node: Node) => string | undefined; readonly refusals: Map<string, Set<string>> }
-    | undefined {
+  #volumeRule({ job, group, name }: Pick<PlaceRequest, 'job' | 'group' | 'name'>): CountedRule | undefined {
     const { state } = this.#options;
     const user = { job, group, name };
     const refuseLocation = volumeLocationRule(state, user);
@@ -287,6 +283,20 @@ export class Placer {
         location ??
         stickyVolumeError(state, user, { node, placed, isGone });
       if (reason !== undefined) refusals.set(reason, (refusals.get(reason) ?? new Set()).add(node.ID));
+      return reason;
+    };
+    return { accept, refusals };
+  }
+
+  #withContainerNode(request: PlaceRequest, volumes: CountedRule | undefined): CountedRule | undefined {
+    const own = request.containerNode && this.#options.state.node(request.containerNode);
+    if (!own || (volumes && this.volumeRule(request)?.(own))) return volumes;
+    const refusals = volumes?.refusals ?? new Map<string, Set<string>>();
+    const reason = `its container is on node ${own.Name}; compose up --force-recreate moves it, without its files outside volumes`;
+    const accept = (node: Node): string | undefined => {
+      const refusal = volumes?.accept(node);
+      if (refusal !== undefined || node.ID === own.ID) return refusal;
+      refusals.set(reason, (refusals.get(reason) ?? new Set()).add(node.ID));
       return reason;
     };
     return { accept, refusals };
@@ -356,6 +366,8 @@ export class Placer {
 }
 
 type NodeRule = (node: Node) => string | undefined;
+/** A rule with the IDs of the nodes that it has refused, by reason. */
+type CountedRule = { readonly accept: NodeRule; readonly refusals: Map<string, Set<string>> };
 
 function limitedTo(only: PlaceRequest['only'], rule: NodeRule | undefined): NodeRule | undefined {
   return only ? (node) => (only(node) ? rule?.(node) : 'not a target') : rule;

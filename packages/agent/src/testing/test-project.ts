@@ -6,6 +6,7 @@ import {
   Alloc_SignIdentities,
   type Allocation,
   decode,
+  featureAttribute,
   isOperationOpen,
   type Job,
   make,
@@ -72,7 +73,12 @@ export class TestProject {
 
   async addNode(attributes: Readonly<Record<string, string>> = {}): Promise<this> {
     const node = await this.cluster.addNode({
-      Attributes: { ...mockNode().Attributes, ...seraiAttributes, ...attributes },
+      Attributes: {
+        ...mockNode().Attributes,
+        ...seraiAttributes,
+        ...featureAttribute('keptContainers'),
+        ...attributes,
+      },
     });
     node.outcome = (alloc): FakeOutcome => {
       if (!alloc.TaskGroup.startsWith('migrate'))

@@ -194,8 +194,12 @@ test('a container keeps its files and its host name until it is replaced or remo
     init: true,
     restart: 'always',
     command: ['sh', '-c', crashes],
+    // Each allocation has its own sources for these mounts.
+    volumes: ['./kept.conf:/etc/kept.conf'],
+    extra_hosts: ['other:192.0.2.1'],
     deploy: { update_config: { monitor: '100ms' } },
   };
+  machine.file('kept.conf', 'a');
   const file = machine.file('kept.yaml', JSON.stringify({ services: { web } }));
   const compose = (line: string): Promise<string> =>
     machine.ok(`compose -f ${file} -p kept ${line}`, { env: b });

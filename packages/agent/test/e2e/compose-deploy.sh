@@ -60,7 +60,9 @@ step stop db
 show ps -a --format '{{.Service}}={{.State}}'
 step exec -T db echo
 step start --wait db
+step exec -T web sh -c 'echo kept >/mark'
 step restart web
+show exec -T web sh -c 'cat /mark'
 show exec -T db sh -c 'cat /etc/index.html'
 step up -d --wait --force-recreate --no-deps web
 starts

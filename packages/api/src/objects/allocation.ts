@@ -309,5 +309,7 @@ export const AllocListStub = struct('AllocListStub', {
   ModifyIndex: uint,
   CreateTime: int,
   ModifyTime: int,
+  /** As in `Allocation`. Not in Nomad. */
+  FirstAllocation: opt(str),
 });
 export interface AllocListStub extends Static<typeof AllocListStub> {}

@@ -39,7 +39,7 @@ export const appStrings = {
   restartService: (service: string): string => `Restart ${service}`,
   restartTitle: (service: string, app: string): string => `Restart ${service} of ${app}?`,
   restartHint: (services: string): string =>
-    `This stops the containers of ${services}, and starts them again. They keep their files.`,
+    `This stops the containers of ${services}, and starts them again. Those that their node cannot keep lose their files outside volumes.`,
   restarting: (service: string): string => `Restarting ${service}`,
   scale: 'Scale',
   scaleService: (service: string): string => `Scale ${service}`,

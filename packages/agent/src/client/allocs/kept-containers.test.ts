@@ -10,13 +10,15 @@ import { collectKeptContainers } from './kept-containers.ts';
 
 test('a kept container is removed only when it is idle and the servers call it outdated', async () => {
   const clock = new VirtualClock();
-  const stored = new Set(['running', 'stopped', 'outdated']);
+  const stored = new Set(['running', 'stopped', 'outdated', 'resumed']);
+  const killed = new Set<string>();
   const used = new Set(['running']);
   const ended = new Notifier();
   const kept: KeptTasks = {
     list: async () => [...stored],
-    stop: async () => 0,
-    remove: async (id) => void stored.delete(id),
+    stop: async (id, isIdle) => (isIdle() ? killed.add(id).size : 0),
+    footprints: async () => [],
+    remove: async (id, isIdle) => void (isIdle() && stored.delete(id)),
   };
   let isReachable = false;
   const call = async (
@@ -26,7 +28,9 @@ test('a kept container is removed only when it is idle and the servers call it o
   ) => {
     if (!isReachable) throw new AppError('unavailable', 'no servers');
     if (FirstAllocations.join() === 'stopped') await new Notifier().next(signal);
-    return { FirstAllocations: ['running', 'outdated'] };
+    // An allocation takes these containers while the response is on its way.
+    used.add('resumed');
+    return { FirstAllocations: ['running', 'outdated', 'resumed'] };
   };
   const stop = new AbortController();
   const running = collectKeptContainers(
@@ -42,14 +46,14 @@ test('a kept container is removed only when it is idle and the servers call it o
   );
 
   await clock.advance(600_000);
-  assert.equal(stored.size, 3);
+  assert.deepEqual([stored.size, [...killed]], [4, ['stopped', 'outdated', 'resumed']]);
   isReachable = true;
   await clock.advance(60_000);
-  assert.deepEqual([...stored], ['running', 'stopped']);
-  used.clear();
+  assert.deepEqual([...stored], ['running', 'stopped', 'resumed']);
+  used.delete('running');
   ended.notify();
   await clock.advance(1);
-  assert.deepEqual([...stored], ['stopped']);
+  assert.deepEqual([...stored], ['stopped', 'resumed']);
   stop.abort();
   await running;
 });

@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import assert from 'node:assert/strict';
+import { tmpdir } from 'node:os';
 import { type TestContext, test } from 'node:test';
 import { Conditions, nullLogger, nullMetrics } from '#base';
-import { VirtualClock } from '#testing';
+import type { KeptTasks } from '#drivers';
+import { until, VirtualClock } from '#testing';
+import type { AllocRunner } from '../alloc-runner/alloc-runner.ts';
 import { systemHost } from '../host/system-host.ts';
 import { Evictor } from './evictor.ts';
 
@@ -64,4 +67,56 @@ test('the pause between checks follows the free space', async (t) => {
   assert.equal(await checksPerMinute(3), 60);
   assert.equal(await checksPerMinute(22), 6);
   assert.equal(await checksPerMinute(500), 2);
+});
+
+test('stopped containers above their size are evicted, even after their allocation is collected', async () => {
+  const clock = new VirtualClock();
+  const megabytes = new Map(Object.entries({ crashed: 600, collected: 500, small: 200 }));
+  const kept: KeptTasks = {
+    list: async () => [...megabytes.keys()],
+    stop: async () => 0,
+    footprints: async (id) => [
+      { pids: [], directories: [], devices: [], bytes: (megabytes.get(id) ?? 0) << 20 },
+    ],
+    remove: async (id, isIdle) => void (isIdle() && megabytes.delete(id)),
+  };
+  const empty = { bytes: 0, inodes: 0 };
+  const nothing = async (): Promise<void> => {};
+  const Job = { TaskGroups: [{ Name: 'web', EphemeralDisk: { SizeMB: 300 } }] };
+  const runner = (id: string, CreateIndex: number) =>
+    ({
+      id,
+      alloc: { FirstAllocation: 'crashed', CreateIndex, TaskGroup: 'web', Job },
+      dir: {
+        path: tmpdir(),
+        usage: async () => ({ ...empty, recent: empty, complete: true }),
+        dropSecrets: nothing,
+        removeAllButLogs: nothing,
+      },
+      tasks: new Map(),
+      stop: () => {},
+      untilFinished: nothing,
+    }) as unknown as AllocRunner;
+  const evicted: unknown[] = [];
+  const evictor = new Evictor(
+    { allocDir: tmpdir(), options: {} },
+    {
+      clock,
+      log: nullLogger,
+      metrics: nullMetrics,
+      conditions: new Conditions(clock),
+      host: {
+        ...systemHost,
+        usage: async () => ({ size: 7000 * 2 ** 20, free: 0, available: 0, inodes: 0, inodesFree: 0 }),
+      },
+      allocs: { runners: () => [runner('last', 2), runner('crashed', 1)], usesContainersOf: () => false },
+      kept,
+      events: { add: ({ details }) => void evicted.push(details?.['alloc_id']) },
+    },
+  );
+  await evictor.start();
+  await clock.advance(1_000);
+  await until(() => evicted.length === 2);
+  await evictor.stop();
+  assert.deepEqual([evicted, [...megabytes.keys()]], [['last', 'collected'], ['small']]);
 });

@@ -18,7 +18,7 @@ import type { HostReader } from '../host/host-reader.ts';
 import type { NodeEvents } from '../node/node-events.ts';
 import type { ClientOptions } from '../options.ts';
 import { taskEvents } from '../task/task-events.ts';
-import { measureAlloc } from './alloc-usage.ts';
+import { measureAlloc, measureKept } from './alloc-usage.ts';
 import { diskConditionReporter } from './disk-condition.ts';
 import {
   type AllocUsage,
@@ -114,55 +114,63 @@ export class Evictor {
   }
 
   async #relieve(sinceMs: number, signal: AbortSignal): Promise<void> {
-    const { allocs, host } = this.#deps;
-    const runners = new Map<AllocUsage, AllocRunner>();
-    for (const runner of allocs.runners()) {
-      const usage = await measureAlloc(runner, { signal, sinceMs }).catch((error: unknown) => {
+    const { allocs, host, kept } = this.#deps;
+    const { allocDir } = this.#options;
+    const runners = new Map(allocs.runners().map((runner) => [runner.id, runner]));
+    const byAge = [...runners.values()].sort((a, b) => a.alloc.CreateIndex - b.alloc.CreateIndex);
+    // Stopped containers count for their last allocation, or on their own once that is collected.
+    const holders = new Map(byAge.map((runner) => [runner.alloc.FirstAllocation, runner]));
+    const alone = ((await kept?.list().catch(() => [])) ?? []).filter((id) => !holders.has(id));
+    const usages: AllocUsage[] = [];
+    for (const id of [...runners.keys(), ...alone]) {
+      const runner = runners.get(id);
+      const hasKept = !runner || holders.get(runner.alloc.FirstAllocation) === runner;
+      const options = { signal, sinceMs, kept: hasKept ? kept : undefined };
+      const measuring = runner ? measureAlloc(runner, options) : measureKept(id, allocDir, options);
+      const usage = await measuring.catch((error: unknown) => {
         signal.throwIfAborted();
-        this.#log.warn('could not measure an allocation', { alloc_id: runner.id, error });
+        this.#log.warn('could not measure an allocation', { alloc_id: id, error });
       });
-      if (usage) runners.set(usage, runner);
+      if (usage) usages.push(usage);
     }
     // The pressure may have ended during the measurement.
-    const disk = await host.usage(this.#options.allocDir);
-    for (const eviction of disk ? planEvictions(disk, [...runners.keys()]) : []) {
-      const runner = runners.get(eviction.alloc);
-      if (runner) await this.#evict(runner, eviction, signal);
-    }
+    const disk = await host.usage(allocDir);
+    for (const eviction of disk ? planEvictions(disk, usages) : [])
+      await this.#evict(runners.get(eviction.alloc.id), eviction, signal);
   }
 
-  async #evict(runner: AllocRunner, eviction: Eviction, signal: AbortSignal): Promise<void> {
+  async #evict(runner: AllocRunner | undefined, eviction: Eviction, signal: AbortSignal): Promise<void> {
     const { allocs, kept, clock, events, metrics } = this.#deps;
-    const { sizeMb } = eviction.alloc;
+    const { id, sizeMb } = eviction.alloc;
     const message = evictionMessage(eviction);
-    for (const task of runner.tasks.values()) task.evict(taskEvents.diskExceeded(message));
-    runner.stop();
+    for (const task of runner?.tasks.values() ?? []) task.evict(taskEvents.diskExceeded(message));
+    runner?.stop();
     const waiting = new AbortController();
     const until = AbortSignal.any([signal, waiting.signal]);
-    await Promise.race([runner.untilFinished(until), clock.sleep(evictionTimeoutMs, until)]).finally(() =>
+    await Promise.race([runner?.untilFinished(until), clock.sleep(evictionTimeoutMs, until)]).finally(() =>
       waiting.abort(),
     );
     try {
-      await runner.dir.dropSecrets([...runner.tasks.keys()]);
-      await runner.dir.removeAllButLogs({
+      await runner?.dir.dropSecrets([...runner.tasks.keys()]);
+      await runner?.dir.removeAllButLogs({
         bytes: limitOf(sizeMb, 'bytes'),
         inodes: limitOf(sizeMb, 'inodes'),
       });
-      const first = runner.alloc.FirstAllocation;
+      const first = runner ? runner.alloc.FirstAllocation : id;
       // A successor that has the containers already is measured in the next round.
       if (first) await kept?.remove(first, () => !allocs.usesContainersOf(first));
     } catch (error) {
       // It stays first in line for the next round, so that no other allocation is evicted in its place.
-      this.#log.error('could not delete the files of an evicted allocation', { alloc_id: runner.id, error });
+      this.#log.error('could not delete the files of an evicted allocation', { alloc_id: id, error });
       return;
     }
     // Reported last, when the disk has space for it.
-    this.#log.warn('evicted an allocation', { alloc_id: runner.id, reason: message });
+    this.#log.warn('evicted an allocation', { alloc_id: id, reason: message });
     metrics.incr('nomad.client.allocs.evicted', 1);
     events.add({
       subsystem: 'Storage',
       message: 'Disk pressure: evicted an allocation that exceeded its ephemeral_disk size',
-      details: { alloc_id: runner.id },
+      details: { alloc_id: id },
     });
   }
 }

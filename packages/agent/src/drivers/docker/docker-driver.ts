@@ -159,7 +159,7 @@ export class DockerDriver implements TaskDriver {
       ...own,
       isOurs: (taskId) => this.#tasks.has(taskId) || this.#starting.has(taskId),
     });
-    this.#fingerprint = new DockerFingerprint(plugin, this.#engine);
+    this.#fingerprint = new DockerFingerprint(plugin, this.#engine, this.kept !== undefined);
   }
 
   parseConfig(config: Readonly<Record<string, unknown>>): DockerTaskConfig {
@@ -184,7 +184,7 @@ export class DockerDriver implements TaskDriver {
     const clock = this.#clock;
     this.#plugin = plugin;
     this.#containers = this.#variant.containers({ plugin, coreMhz }, { engine: this.#engine, clock, log });
-    this.#fingerprint = new DockerFingerprint(plugin, this.#engine);
+    this.#fingerprint = new DockerFingerprint(plugin, this.#engine, this.kept !== undefined);
   }
 
   /** Whether the driver has started or recovered a task, and not destroyed it yet. */

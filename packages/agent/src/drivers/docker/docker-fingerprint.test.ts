@@ -2,7 +2,9 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { dockerConditions } from './docker-fingerprint.ts';
+import { nodeSupports } from '@serai/api';
+import { parsePluginConfig } from './config/plugin-config.ts';
+import { DockerFingerprint, dockerConditions } from './docker-fingerprint.ts';
 
 test('a daemon without a limit or without seccomp gives the node a condition', () => {
   const whole = { MemoryLimit: true, CPUShares: true, PidsLimit: true };
@@ -12,4 +14,18 @@ test('a daemon without a limit or without seccomp gives the node a condition', (
   assert.deepEqual(ids({ ...whole, MemoryLimit: false }), ['cgroups']);
   for (const SecurityOptions of [null, ['name=seccomp,profile=unconfined']])
     assert.deepEqual(ids({ ...whole, SecurityOptions }), ['docker-seccomp']);
+});
+
+test('a node keeps containers if its driver can, and its engine is not Podman', async (t) => {
+  const keeps = async (canKeep: boolean, isPodman: boolean): Promise<boolean> => {
+    const engine = { forget: () => {}, info: async () => ({ isPodman }), read: async () => ({}) };
+    const { attributes } = await new DockerFingerprint(parsePluginConfig({}), engine as never, canKeep).read(
+      t.signal,
+    );
+    return nodeSupports({ Attributes: attributes }, 'keptContainers');
+  };
+  assert.deepEqual(
+    [await keeps(true, false), await keeps(true, true), await keeps(false, false)],
+    [true, false, false],
+  );
 });

@@ -14,12 +14,14 @@ import { NetworkInspect, SystemInfo } from './engine/objects.ts';
 export class DockerFingerprint {
   readonly #plugin: DockerPluginConfig;
   readonly #engine: EngineClient;
+  readonly #keepsContainers: boolean;
   /** Whether the daemon was ever reached. If so, a failure means unhealthy rather than undetected. */
   #wasThere = false;
 
-  constructor(plugin: DockerPluginConfig, engine: EngineClient) {
+  constructor(plugin: DockerPluginConfig, engine: EngineClient, keepsContainers: boolean) {
     this.#plugin = plugin;
     this.#engine = engine;
+    this.#keepsContainers = keepsContainers;
   }
 
   async read(signal: AbortSignal): Promise<DriverFingerprint> {
@@ -45,6 +47,7 @@ export class DockerFingerprint {
           ...(runtimes.length > 0 ? { 'driver.docker.runtimes': runtimes.join(',') } : {}),
           ...(gateway === undefined ? {} : { 'driver.docker.bridge_ip': gateway }),
           ...(isPodman ? { 'driver.docker.engine': 'podman' } : {}),
+          ...(this.#keepsContainers && !isPodman ? featureAttribute('keptContainers') : {}),
           ...dockerAllowances(this.#plugin),
           // The podman driver checks Podman's limits itself.
           ...(isPodman ? {} : conditionAttributes(dockerConditions(system))),

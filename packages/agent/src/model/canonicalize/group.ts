@@ -32,7 +32,8 @@ export interface GroupParent {
 }
 
 /** Size in MiB. */
-const defaultDisk: EphemeralDisk = { Sticky: false, SizeMB: 300, Migrate: false };
+/** The `ephemeral_disk` of a group that sets none. */
+export const defaultDisk: EphemeralDisk = { Sticky: false, SizeMB: 300, Migrate: false };
 
 /** Fills in the defaults of a task group and its tasks. */
 export function canonicalizeGroup(group: Input<TaskGroup>, parent: GroupParent): Input<TaskGroup> {

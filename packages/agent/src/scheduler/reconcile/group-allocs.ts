@@ -12,6 +12,7 @@ import {
   groupSurge,
   handsOver,
   hasFinished,
+  isProjectJob,
   keepsDisk,
   mayFinish,
 } from '#model';
@@ -269,7 +270,7 @@ function withoutExcess(context: GroupContext, sets: GroupAllocs, names: AllocNam
   ];
   const stopped = stopExcess({
     count: group.Count - absent.length - (surge?.covered(sets.rescheduleNow) ?? 0),
-    firstRemovedIndex: surge && group.Count,
+    firstRemovedIndex: surge || isProjectJob(job) ? group.Count : undefined,
     jobId: job.ID,
     group: group.Name,
     untainted: isCanarying(context) ? without(untainted, canaries) : untainted,

@@ -16,7 +16,10 @@ export interface ExcessInput {
   /** promoted ones: they take the place of those with the same name */
   readonly canaries: readonly Allocation[];
   readonly names: AllocNames;
-  /** Names from this index on go first. With surge, a failed or migrating allocation may stand for one that serves. */
+  /**
+   * Names from this index on go first. With surge, a failed or migrating allocation may stand for one that serves, and
+   * a Compose service keeps containers only for the indexes below its count.
+   */
   readonly firstRemovedIndex?: number | undefined;
 }
 

@@ -42,5 +42,6 @@ export function allocListStub(alloc: Allocation, fields: AllocStubFields = usual
     ModifyIndex: alloc.ModifyIndex,
     CreateTime: alloc.CreateTime,
     ModifyTime: alloc.ModifyTime,
+    ...(alloc.FirstAllocation && { FirstAllocation: alloc.FirstAllocation }),
   };
 }

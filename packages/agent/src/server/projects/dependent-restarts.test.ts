@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import {
   ClientAllocations_PullImage,
+  featureAttribute,
   type Job,
   Job_Register,
   make,
@@ -105,7 +106,12 @@ test('a tag that is pulled again restarts the dependents only if it has moved', 
   const { Attributes, Drivers } = mockNode();
   const { cluster, effectOf, release } = await start(t);
   const node = await cluster.addNode({
-    Attributes: { ...Attributes, ...seraiAttributes, 'driver.docker': '1' },
+    Attributes: {
+      ...Attributes,
+      ...seraiAttributes,
+      ...featureAttribute('keptContainers'),
+      'driver.docker': '1',
+    },
     Drivers: { docker: must(Drivers?.['raw_exec'], 'driver') },
   });
   let digit = '1';

@@ -8,6 +8,7 @@ import {
   make,
   Node_GetOutdatedContainers,
   Node_UpdateDrain,
+  Node_UpdateEligibility,
   Project_Control,
   Project_Down,
   Project_RemoveContainers,
@@ -49,7 +50,10 @@ async function start(t: TestContext, web: object = {}) {
     project,
     release,
     isOutdated,
-    control: (Action: string) => project.ends(cluster.call(Project_Control, { JobID, Action, Services: [] })),
+    control: (Action: string, status?: string) =>
+      project.ends(cluster.call(Project_Control, { JobID, Action, Services: [] }), status),
+    setEligibility: (NodeID: string, Eligibility: string) =>
+      cluster.call(Node_UpdateEligibility, { NodeID, Eligibility }),
     live: (index = 0) =>
       must(
         cluster.live(JobID).find(({ Name }) => Name.endsWith(`[${index}]`)),
@@ -65,13 +69,14 @@ test('an instance keeps its node and containers through a restart, a stop and a 
   const first = live();
   assert.equal(first.FirstAllocation, first.ID);
   for (let added = 0; added < 4; added++) await project.addNode();
-  const assertKept = (): void => {
-    assert.notEqual(live().ID, first.ID);
+  const seen = new Set([first.ID]);
+  const assertKept = (allocations: number): void => {
+    assert.equal(seen.add(live().ID).size, allocations);
     assert.deepEqual([live().FirstAllocation, live().NodeID], [first.ID, first.NodeID]);
   };
 
   await control('restart');
-  assertKept();
+  assertKept(2);
   assert.equal(live().PreviousAllocation, first.ID, 'the old instance stops first');
   for (const resume of [() => control('start'), () => release('one')]) {
     await control('stop');
@@ -79,10 +84,10 @@ test('an instance keeps its node and containers through a restart, a stop and a 
     await project.idle();
     assert.equal(await isOutdated(first), false);
     await resume();
-    assertKept();
+    assertKept(seen.size + 1);
   }
   await cluster.restart();
-  assertKept();
+  assertKept(4);
 });
 
 test('the containers of a failed release are removed, and those that kept serving stay', async (t) => {
@@ -161,4 +166,112 @@ test('migrations and ordinary jobs keep no containers', async (t) => {
     .filter(({ TaskGroup }) => TaskGroup === 'migrate');
   for (const allocs of [migrations, cluster.live(job.ID)])
     assert.deepEqual([...new Set(allocs.map(({ FirstAllocation }) => FirstAllocation))], [undefined]);
+});
+
+test('an allocation has no containers to pass on if its node cannot keep them', async (t) => {
+  const { project, release, control, live, setEligibility } = await start(t, surges);
+  await setEligibility(live().NodeID, 'ineligible');
+  await project.addNode({ 'driver.docker.keeps_containers': '' });
+  await release('two');
+  await control('restart');
+  assert.deepEqual([live().FirstAllocation, live().PreviousAllocation], [undefined, '']);
+});
+
+for (const [name, web] of Object.entries({ 'stop-first': {}, 'start-first': surges }))
+  test(`${name}: a restart or start waits for the node with the containers, and stops nothing meanwhile`, async (t) => {
+    const { cluster, project, release, control, live, setEligibility } = await start(t, web);
+    const first = live();
+    await project.addNode();
+    for (const action of ['restart', 'start']) {
+      const running = action === 'restart' ? [first.ID] : [];
+      if (action === 'start') await control('stop');
+      await setEligibility(first.NodeID, 'ineligible');
+      assert.match(await control(action, 'failed'), /no node can run web now/);
+      assert.match(
+        JSON.stringify(cluster.blockedEvals()),
+        /container is on node node-0; compose up --force-recreate/,
+      );
+      await cluster.advance(1_200_000, 5_000);
+      assert.deepEqual(
+        cluster.live(JobID).map(({ ID }) => ID),
+        running,
+      );
+      await setEligibility(first.NodeID, 'eligible');
+      await project.idle();
+      assert.notEqual(live().ID, first.ID);
+      assert.equal(live().FirstAllocation, first.ID);
+    }
+
+    await setEligibility(first.NodeID, 'ineligible');
+    await control('restart', 'failed');
+    await release('one', { RecreatedGroups: ['web'] });
+    assert.notEqual(live().NodeID, first.NodeID);
+  });
+
+test('a restart that waits does not keep an instance on a node that is drained or lost', async (t) => {
+  const { cluster, project, control, live, setEligibility } = await start(t);
+  const drain = ({ NodeID }: Allocation) =>
+    cluster.call(Node_UpdateDrain, { NodeID, DrainStrategy: make(DrainStrategy, { Deadline: -1 }) });
+  for (const leave of [drain, (old: Allocation) => cluster.nodeOf(old).goSilent()]) {
+    const old = live();
+    await project.addNode();
+    await setEligibility(old.NodeID, 'ineligible');
+    await control('restart', 'failed');
+    await leave(old);
+    await cluster.until(() => cluster.live(JobID).some(({ NodeID }) => NodeID !== old.NodeID), 300_000);
+    await project.idle();
+  }
+});
+
+test('a replica starts although the node of another is unavailable', async (t) => {
+  const { cluster, project, control, live, setEligibility } = await start(t);
+  await project.addNode();
+  await project.ends(cluster.call(Project_Scale, { JobID, Counts: { web: 2 } }));
+  const first = live(0);
+  const second = live(1);
+  await control('stop');
+  await setEligibility(first.NodeID, 'ineligible');
+  await control('start', 'failed');
+  assert.deepEqual(
+    cluster.live(JobID).map(({ FirstAllocation }) => FirstAllocation),
+    [second.ID],
+  );
+});
+
+for (const isCanceled of [true, false])
+  test(`a stop ${isCanceled ? 'after a canceled' : 'during a'} move keeps the containers that served`, async (t) => {
+    const { cluster, project, control, live, isOutdated } = await start(t, surges);
+    const first = live();
+    const { NodeID } = first;
+    await project.addNode();
+    must(cluster.nodes[1], 'node').outcome = () => ({ status: 'running' });
+    const cancel = () => cluster.call(Node_UpdateDrain, { NodeID, DrainStrategy: null, MarkEligible: true });
+    await cluster.call(Node_UpdateDrain, { NodeID, DrainStrategy: make(DrainStrategy, {}) });
+    await cluster.until(() => cluster.live(JobID).length === 2, 10_000);
+    const replacement = must(
+      cluster.live(JobID).find(({ ID }) => ID !== first.ID),
+      'allocation',
+    );
+    if (isCanceled) await cancel();
+    await control('stop');
+    await cancel();
+    assert.deepEqual([await isOutdated(first), await isOutdated(replacement)], [false, true]);
+    await control('start');
+    assert.equal(live().FirstAllocation, first.ID);
+  });
+
+test('the replica that is left after scaling down past a crashed one keeps its containers', async (t) => {
+  const { cluster, project, control, live } = await start(t, {
+    ReschedulePolicy: { Attempts: 0, Unlimited: false },
+  });
+  const scale = (web: number) => project.ends(cluster.call(Project_Scale, { JobID, Counts: { web } }));
+  await scale(2);
+  cluster.nodeOf(live(0)).force(live(0).ID, { status: 'failed' });
+  await project.idle();
+  await scale(1);
+  const containers = () => cluster.live(JobID).map(({ FirstAllocation }) => FirstAllocation);
+  const before = containers();
+  await control('stop');
+  await control('start');
+  assert.deepEqual([before.length, containers()], [1, before]);
 });

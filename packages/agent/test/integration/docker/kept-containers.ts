@@ -138,6 +138,14 @@ export async function checkKeptContainers(t: TestContext, daemon: DockerDaemon):
   );
   await three.end();
 
+  const footprints = await kept.footprints(
+    firstAllocId,
+    statSync(daemon.docker('info', '-f', '{{.DockerRootDir}}')).dev,
+  );
+  assert.deepEqual(
+    footprints.map(({ directories }) => directories.length > 0),
+    [true, true],
+  );
   assert.deepEqual([await kept.list(), listed().split('\n').length], [[firstAllocId], 2]);
   await kept.remove(firstAllocId, () => true);
   assert.deepEqual([await kept.list(), listed()], [[], '']);

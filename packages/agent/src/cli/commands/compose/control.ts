@@ -4,11 +4,12 @@
 import { type Job, routes } from '@serai/api';
 import { AppError, UsageError } from '#base';
 import { findComposeJob, groupOfService, requireComposeJob, servicesOfProfiles } from '#compose';
+import { findTaskGroup, isClientTerminal, runsOnce, withRestartedDependents } from '#model';
 import { type CommandContext, defineCommand } from '../../command.ts';
 import { suggested } from '../../compose-line.ts';
 import { type Api, connect } from '../../connection/api.ts';
 import type { Flags } from '../../flags.ts';
-import { confirmEvidentLoss, guardFlags } from '../../guard.ts';
+import { confirmEvidentLoss, confirmNamedLoss, guardFlags } from '../../guard.ts';
 import { warnAboutChangedMounts } from './changed-mounts.ts';
 import { awaitProject } from './follow.ts';
 import { wantedAllocs } from './instances.ts';
@@ -57,6 +58,20 @@ async function profileServices(
   return readsFiles ? servicesOfProfiles(await readWithProfiles(context, flags), job) : [];
 }
 
+/** Describes the running containers of services, or without any of all, that their nodes remove when they stop. */
+async function unkeptContainerLines(api: Api, job: Job, services: readonly string[]): Promise<string[]> {
+  const unkept = (await wantedAllocs(api, job.ID))
+    .filter((alloc) => !alloc.FirstAllocation && !isClientTerminal(alloc))
+    .map(({ TaskGroup }) => TaskGroup)
+    .filter(
+      (name) => (services.length === 0 || services.includes(name)) && !runsOnce(findTaskGroup(job, name)),
+    );
+  if (unkept.length === 0) return [];
+  return [
+    `This removes the containers of ${[...new Set(unkept)].sort().join(', ')}, and deletes the files that they have outside their volumes. Containers are not kept for global services, under Podman, or if they started before all servers and their node were upgraded.`,
+  ];
+}
+
 const controlCommand = (verb: keyof typeof results, help: string) =>
   defineCommand({
     usage: `compose ${verb} [options] [<service>...]`,
@@ -73,7 +88,7 @@ const controlCommand = (verb: keyof typeof results, help: string) =>
               help: 'Leave out the services that depend on the named ones with "restart: true".',
             }
           : ignoredSwitch,
-      yes: ignoredSwitch,
+      yes: verb === 'start' ? ignoredSwitch : guardFlags.yes,
     },
     usesApi: true,
     flagsAnywhere: true,
@@ -89,6 +104,10 @@ const controlCommand = (verb: keyof typeof results, help: string) =>
       const byProfiles = job && verb !== 'stop' && services.length === 0;
       const selected = byProfiles ? await profileServices(context, flags, job) : services;
       const noDeps = flags.bool('no-deps');
+      if (job && verb !== 'start') {
+        const ended = verb === 'stop' || noDeps ? selected : [...withRestartedDependents(job, selected)];
+        await confirmNamedLoss(context, await unkeptContainerLines(api, job, ended), flags.bool('yes'));
+      }
       if (job)
         return await controlServices(context, api, { id, verb, services: selected, waitSeconds, noDeps });
       session.step(`There is no project "${id}" in namespace "${session.namespace}"`);
@@ -101,7 +120,8 @@ export const stop = controlCommand(
   'stop',
   `
 Stops services, or all of a project, and waits until they have exited. They stay stopped, and raise no alert, until
-"compose start", "restart" or "up". Their containers, volumes and replica counts remain.`,
+"compose start", "restart" or "up". Their containers, volumes and replica counts remain. It warns first if
+a container cannot be kept.`,
 );
 
 /** The `serai compose start` command. */
@@ -117,7 +137,7 @@ export const restart = controlCommand(
   'restart',
   `
 Stops the containers of services, or all of a project, starts them again, and waits until they are healthy. Changes to
-the files are not applied. A migration runs again only if it is named.`,
+the files are not applied. A migration runs again only if it is named. It warns first if a container cannot be kept.`,
 );
 
 /** The `serai compose rm` command. */

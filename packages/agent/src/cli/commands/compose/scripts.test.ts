@@ -5,6 +5,7 @@ import { type TestContext, test } from 'node:test';
 import {
   Allocations_Signal,
   ClientAllocations_PullImage,
+  featureAttribute,
   Job_Register,
   make,
   Node_UpdateStatus,
@@ -25,7 +26,7 @@ import {
 } from '#testing';
 import { apiFlags } from '../../api-flags.ts';
 import { parseFlags } from '../../flags.ts';
-import { kill, rm, start } from './control.ts';
+import { kill, restart, rm, start, stop } from './control.ts';
 import { command as down } from './down.ts';
 import { pull } from './images.ts';
 import { command as run } from './run.ts';
@@ -33,14 +34,15 @@ import { command as scale } from './scale.ts';
 import { command as up } from './up.ts';
 import { command as version } from './version.ts';
 
-const commands = { up, pull, kill, rm, start, down, run, scale, version };
+const commands = { up, pull, kill, restart, rm, start, stop, down, run, scale, version };
 
-async function scene(t: TestContext, keys = '') {
+async function scene(t: TestContext, keys = '', attributes = {}) {
   const cluster = await TestCluster.start(t);
   const own = {
     'driver.docker': '1',
     'driver.docker.volumes.enabled': 'true',
     ...seraiAttributes,
+    ...attributes,
   };
   const node = await cluster.addNode({
     Attributes: { ...mockNode().Attributes, ...own, 'unique.hostname': 'm1' },
@@ -64,7 +66,12 @@ async function scene(t: TestContext, keys = '') {
     make(Node_UpdateStatus.request, { Region: 'global', NodeID: node.id, Status: 'ready' }),
   );
   const { port } = await testHttp(t, { dependencies: { rpc: cluster.rpc } });
-  const compose = async (line: string, tag = '1', defaults = ''): Promise<string> => {
+  const compose = async (
+    line: string,
+    tag = '1',
+    defaults = '',
+    ask?: () => Promise<string>,
+  ): Promise<string> => {
     const [verb, ...words] = line.split(' ');
     const command = commands[verb as keyof typeof commands];
     const { flags, args } = parseFlags({ ...apiFlags, ...command.flags }, ['-file=-', ...words]);
@@ -86,7 +93,7 @@ async function scene(t: TestContext, keys = '') {
     let result: string | undefined;
     void command
       .run(
-        { ui, cwd: import.meta.dirname, clock, signal: t.signal, env, readInput } as never,
+        { ui, cwd: import.meta.dirname, clock, signal: t.signal, env, readInput, ask } as never,
         flags as never,
         args,
       )
@@ -118,6 +125,25 @@ test('a deploy script stops at a missing image, and otherwise goes on with the n
   node.outcome = () => ({ status: 'running' });
   assert.match(await compose('up --wait-timeout 2'), /^1 .*has not ended after 2s/s);
   assert.match(await compose('up --wait=false'), /^0 .*not known yet/s);
+});
+
+test('stop and restart ask first only if a container is not kept, and a script goes on', async (t) => {
+  const keeps = featureAttribute('keptContainers');
+  const declines = async (): Promise<string> => 'n';
+  const kept = await scene(t, '', keeps);
+  for (const line of ['up', 'restart', 'stop'])
+    assert.match(await kept.compose(line, '1', '', declines), /^0 /);
+
+  for (const { cluster, compose } of [await scene(t), await scene(t, 'deploy: { mode: global }', keeps)]) {
+    assert.match(await compose('up'), /^0 /);
+    const { Version } = cluster.job('shop');
+    for (const line of ['restart', 'stop web'])
+      assert.match(await compose(line, '1', '', declines), /^1 Canceled/);
+    assert.equal(cluster.job('shop').Version, Version);
+    assert.match(await compose('stop'), /^0 .*removes the containers of web, and deletes the files/s);
+    assert.match(await compose('start', '1', '', declines), /^0 /);
+    assert.match(await compose('stop -yes', '1', '', declines), /^0 /);
+  }
 });
 
 test('only a release starts a project that is down and writes to a host path', async (t) => {

@@ -77,7 +77,7 @@ test("a host volume is mounted at the task's destination", async () => {
 });
 
 test("a plugin's volume is mounted from the path where the plugin published it", async () => {
-  const mount = { source: '/csi/v', target: '/data', propagation: 'private' };
+  const mount = { source: '/csi/v', isOfAllocation: true, target: '/data', propagation: 'private' };
   assert.deepEqual(await mounted({ volume: { Type: 'csi' } }), [{ ...mount, readOnly: false }]);
   assert.deepEqual(await mounted({ volume: { Type: 'csi' }, mount: { ReadOnly: true } }), [
     { ...mount, readOnly: true },

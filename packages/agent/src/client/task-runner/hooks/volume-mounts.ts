@@ -142,6 +142,7 @@ export function mountOf(
     const { path, readOnly } = csi.mounted(alloc.ID, mount.Volume);
     return {
       source: path,
+      isOfAllocation: true,
       target: targetOf(mount),
       readOnly: readOnly || mount.ReadOnly,
       propagation: propagationOf(mount.PropagationMode),

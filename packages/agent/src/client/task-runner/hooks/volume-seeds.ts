@@ -122,7 +122,7 @@ export const volumeSeedsHook = ({ csi }: { readonly csi: Pick<CsiVolumes, 'mount
         });
         const source = isFile ? linkPath(context, mount.source) : mount.source;
         if (isFile) await linkSeededFile(mount.source, source);
-        mounts.push({ ...mount, source });
+        mounts.push({ ...mount, source, ...(isFile && { isOfAllocation: true }) });
       }
       addWriter(context);
       return mounts.length > 0 ? { mounts } : {};

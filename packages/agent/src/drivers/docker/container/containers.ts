@@ -17,7 +17,7 @@ import { withExtraHosts } from './hosts-file.ts';
 import type { KeptContainers, KeptSlot } from './kept-containers.ts';
 import { containerLabels, containerName, stateDirLabel, taskIdLabel } from './labels.ts';
 import { checkMountSources, withoutMissingTimeZones } from './mount-sources.ts';
-import { type BindMount, type ContainerMounts, containerMounts } from './mounts.ts';
+import { type ContainerMounts, containerMounts } from './mounts.ts';
 import { NewVolumes } from './new-volumes.ts';
 import { withSeccompProfiles } from './seccomp.ts';
 
@@ -48,12 +48,6 @@ const createOptions = (
   attempts: (task.config as DockerTaskConfig).container_exists_attempts || maxConflicts,
   report,
 });
-
-/** Whether a mount's source is another in each allocation, and exists before the start. */
-const isOfAllocation = ({ source, inside, create }: BindMount, { allocId, mounts }: TaskStart): boolean =>
-  inside !== undefined ||
-  (!create && source.includes(allocId)) ||
-  mounts.some((mount) => mount.isGenerated && mount.source === source);
 
 /**
  * Whether a kept container shares the shim of its pause container, which is then restarted with it. A crash loop must not
@@ -114,7 +108,7 @@ export class Containers {
     const mounts = await this.#mountsOf(task, report);
     // The order of the client's mounts can vary, and the engine sorts them itself.
     const sorted = mounts.binds.toSorted((a, b) => (a.target < b.target ? -1 : 1));
-    const own = sorted.filter((bind) => isOfAllocation(bind, task));
+    const own = sorted.filter((bind) => bind.inside !== undefined || bind.isOfAllocation);
     const binds = sorted.map((bind) =>
       own.includes(bind) ? { ...bind, source: kept.linkPath(slot, own.indexOf(bind)) } : bind,
     );

@@ -25,7 +25,7 @@ export async function withExtraHosts(
   const source = join(task.paths.stateDir, 'hosts');
   await writeFile(source, taskHostsFile(text, config.extra_hosts), { mode: 0o644 });
   const own = { options: [], inside: undefined, create: false, ...shared, source, target: hostsPath };
-  return [...binds.filter((bind) => bind !== shared), own];
+  return [...binds.filter((bind) => bind !== shared), { ...own, isOfAllocation: true }];
 }
 
 /** Tasks can write to the shared file, so the read is bounded. */

@@ -9,10 +9,11 @@ import { existsSync } from 'node:fs';
 import { mkdir, readdir, readlink, rm, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { KeyedSemaphore } from '#base';
-import type { KeptTasks } from '../../contract.ts';
+import type { DiskFootprint, KeptTasks } from '../../contract.ts';
 import type { EngineClient } from '../engine/engine-client.ts';
 import { hasErrorCode } from '../engine/engine-error.ts';
 import { type ContainerInspect, ContainerSummary } from '../engine/objects.ts';
+import { containerFootprint } from './disk-footprint.ts';
 import { definitionLabel, firstAllocLabel, stateDirLabel, taskIdLabel } from './labels.ts';
 
 /** Maximum number of instances whose kept containers are changed at a time. Further ones wait. */
@@ -86,6 +87,10 @@ export class KeptContainers implements KeptTasks {
     return labels?.[stateDirLabel]?.startsWith(`${this.#root}/`) === true;
   }
 
+  async has(slot: KeptSlot): Promise<boolean> {
+    return (await this.#find(`${stateDirLabel}=${this.#directory(slot)}`)).length > 0;
+  }
+
   /** Returns the ID of a slot's container, which is not running. It is a new one unless its definition is the same. */
   async provide(slot: KeptSlot, request: KeptRequest): Promise<string> {
     const directory = this.#directory(slot);
@@ -143,6 +148,11 @@ export class KeptContainers implements KeptTasks {
       for (const { Id } of running) await this.#kill(Id);
       return running.filter(({ Labels }) => Labels?.[taskIdLabel] !== undefined).length;
     });
+  }
+
+  async footprints(firstAllocId: string, device: number): Promise<DiskFootprint[]> {
+    const stopped = (await this.#ofInstance(firstAllocId)).filter((container) => !isRunning(container));
+    return await Promise.all(stopped.map(({ Id }) => containerFootprint(this.#engine, Id, device)));
   }
 
   async remove(firstAllocId: string, isIdle: () => boolean): Promise<void> {

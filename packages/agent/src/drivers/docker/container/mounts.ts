@@ -27,6 +27,8 @@ export interface BindMount {
   readonly inside: string | undefined;
   /** Whether a missing source directory is created. */
   readonly create: boolean;
+  /** Whether a source outside the allocation directory is another in each allocation. */
+  readonly isOfAllocation?: boolean;
 }
 
 /** An entry of `Mounts` in the Engine API. */
@@ -98,6 +100,7 @@ export function containerMounts(config: DockerTaskConfig, context: MountContext)
       ],
       inside: undefined,
       create: false,
+      isOfAllocation: Boolean(mount.isGenerated || mount.isOfAllocation),
     })),
   ];
   const others: (EngineMount | TmpfsMount)[] = [];

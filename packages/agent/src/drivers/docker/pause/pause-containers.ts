@@ -8,9 +8,10 @@ import type { NetworkNamespace, NetworkNamespaceManager, TaskStart } from '../..
 import { pauseContainerName } from '../config/permissions.ts';
 import type { DockerPluginConfig } from '../config/plugin-config.ts';
 import type { Containers } from '../container/containers.ts';
-import type { KeptContainers } from '../container/kept-containers.ts';
+import type { KeptContainers, KeptSlot } from '../container/kept-containers.ts';
 import { allocIdLabel, nodeIdLabel } from '../container/labels.ts';
 import type { EngineClient } from '../engine/engine-client.ts';
+import { hasErrorCode } from '../engine/engine-error.ts';
 import { findRegistryLogin } from '../image/credentials.ts';
 import { loadImage } from '../image/image-archive.ts';
 import { ImagePuller } from '../image/image-puller.ts';
@@ -21,12 +22,15 @@ import { pauseImage, pauseNetworkPath, pausePath } from './pause-image.ts';
 /** Shown by `docker images`. The agent never looks its image up by this tag, which others can move. */
 const ownTag = { repo: 'serai/pause', tag: '3' };
 /** Number of polls, and milliseconds between them, for the pause container to enter the namespace. */
-const adoptLooks = 500;
+const adoptLooks = 2_500;
 const adoptPauseMs = 2;
 /** The pause container needs no privileges. */
 const nobody = '65534:65534';
 
 type AdoptRequest = Parameters<NetworkNamespaceManager['adopt']>[0];
+
+const slotOf = ({ firstAllocId }: AdoptRequest): KeptSlot | undefined =>
+  firstAllocId ? { firstAllocId, key: pauseContainerName(firstAllocId) } : undefined;
 
 /**
  * The services with which the docker driver manages pause containers, the idle containers that hold task groups'
@@ -48,6 +52,7 @@ export class PauseContainers implements NetworkNamespaceManager {
   readonly #deps: PauseContainerDependencies;
   readonly #puller: ImagePuller;
   #mayAdopt = true;
+  #hasAdopted = false;
   /** ID of the image that this agent has loaded. */
   #ownImage: string | undefined;
   /** Shared by the groups that start at the same time. */
@@ -66,25 +71,34 @@ export class PauseContainers implements NetworkNamespaceManager {
   /** Starts a pause container that enters the namespace itself. Docker can only join the network of another container. */
   async adopt(request: AdoptRequest): Promise<NetworkNamespace | null> {
     const { allocId, hostname, path } = request;
-    const { engine, log } = this.#deps;
+    const { engine, kept, log } = this.#deps;
+    const slot = slotOf(request);
+    // In a namespace of Docker's, an instance would lose its containers.
+    const mustAdopt = slot && kept && (this.#hasAdopted || (await kept.has(slot)));
     try {
       if ((await engine.info()).isPodman)
         throw new AppError('unsupported', 'Podman creates its own network namespaces');
       await this.#enter(request);
+      this.#hasAdopted = true;
       return { path, holder: pauseContainerName(allocId), hostname };
     } catch (error) {
       const failure = AppError.from(error);
-      // An unreachable daemon does not show that adoption is unsupported.
-      if (failure.code === 'unavailable' && failure.context?.['status'] === undefined) throw error;
-      this.#mayAdopt = false;
-      log.info('Docker creates the network namespaces of groups itself', { reason: failure.message });
+      if (mustAdopt || (failure.code === 'unavailable' && failure.context?.['status'] === undefined))
+        throw error;
+      // A full disk or a busy machine does not show that adoption is unsupported.
+      if (!this.#hasAdopted && !hasErrorCode(failure, 'unavailable', 'timeout')) this.#mayAdopt = false;
+      log.info('Docker creates the network namespace of a group itself', {
+        alloc_id: allocId,
+        reason: failure.message,
+      });
       await this.destroy(allocId, null);
       return null;
     }
   }
 
   /** Starts a pause container in a namespace. Kept containers name theirs by ID, so that one is kept too. */
-  async #enter({ allocId, firstAllocId, hostname, path }: AdoptRequest): Promise<void> {
+  async #enter(request: AdoptRequest): Promise<void> {
+    const { allocId, hostname, path } = request;
     const { containers, kept } = this.#deps;
     const create = async (Source: string, labels = {}): Promise<string> =>
       await this.#create(await this.#makeImage(), {
@@ -99,7 +113,7 @@ export class PauseContainers implements NetworkNamespaceManager {
           Mounts: [{ Type: 'bind', Source, Target: pauseNetworkPath, ReadOnly: true }],
         },
       });
-    const slot = firstAllocId && { firstAllocId, key: pauseContainerName(firstAllocId) };
+    const slot = slotOf(request);
     const id =
       slot && kept
         ? await kept.provide(slot, {

@@ -114,7 +114,7 @@ test('a value that would lose its effect is rejected', () => {
     [{ entrypoint: [] }, /an empty "entrypoint"/],
     [{ oom_score_adj: -500 }, /"oom_score_adj" -500/],
     [{ gpus: [{ device_ids: ['1'] }] }, /"device_ids"/],
-    [{ healthcheck: { start_period: 'soon' } }, /"healthcheck.interval" is soon/],
+    [{ healthcheck: { start_period: 'soon' } }, /"healthcheck.start_period" is soon/],
   ] as const)
     assert.match(convert({ a }).findings.find(({ kind }) => kind === 'error')?.text ?? '', named);
 });

@@ -36,6 +36,7 @@ export const destructiveCommands: Readonly<Record<string, Loss | 'computed'>> = 
   'compose down': 'computed',
   'compose restart': 'computed',
   'compose rm': 'computed',
+  'compose rollback': 'computed',
   'compose stop': 'computed',
   'consul acl auth-method delete': named('deletes the auth method with its binding rules and tokens'),
   'consul acl binding-rule delete': named('deletes the binding rule'),

@@ -21,7 +21,7 @@ const harmlessCommands = list(`
   audit verify, backup cp, backup list, backup run, backup verify, ca import, ca status, cert list, check, completion,
   compose build, compose config, compose cp, compose exec, compose logs, compose ls, compose ps, compose pull,
   compose env export, compose env get, compose env list, compose env set, compose env unset,
-  compose rollback, compose run, compose scale, compose start, compose up, compose kill, compose version,
+  compose run, compose scale, compose start, compose up, compose kill, compose version,
   config validate, consul acl auth-method create, consul acl auth-method list, consul acl auth-method read,
   consul acl auth-method update, consul acl binding-rule create, consul acl binding-rule list,
   consul acl binding-rule read, consul acl binding-rule update, consul acl bootstrap, consul acl explain,

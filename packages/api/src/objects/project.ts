@@ -27,6 +27,8 @@ export const ProjectRelease = struct('ProjectRelease', {
   /** Empty once the deployment has been garbage-collected. */
   DeploymentID: str,
   CanRollBack: bool,
+  /** Describes the data that a rollback to it would leave behind. */
+  LeftData: opt(list(str)),
 });
 export interface ProjectRelease extends Static<typeof ProjectRelease> {}
 

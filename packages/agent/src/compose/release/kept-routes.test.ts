@@ -25,11 +25,11 @@ function converted(web: Labels, admin: Labels): Job {
 }
 
 /** Checks a release of one service. */
-function release(service: 'web' | 'admin', previous: Job, whole: Job): void {
+function release(service: 'web' | 'admin', previous: Job, whole: Job, hasFiles = true): void {
   const next = mapGroups(whole, (group) =>
     group.Name === service ? group : (findTaskGroup(previous, group.Name) ?? group),
   );
-  checkKeptRoutes({ previous, whole, next, kept: [service === 'web' ? 'admin' : 'web'] });
+  checkKeptRoutes({ previous, whole, next, hasFiles, kept: [service === 'web' ? 'admin' : 'web'] });
 }
 
 test('a release of one service is refused if a route would lack its middleware', () => {
@@ -50,5 +50,7 @@ test('a release of one service is refused if a kept one lacks the priority that 
     /admin: was released without its routes' priorities/,
   );
   release('web', ranked, ranked);
+  release('admin', converted({}, {}), ranked);
+  assert.throws(() => release('admin', converted({}, {}), ranked, false), /web: was released without/);
   release('web', converted({}, {}), converted(web, {}));
 });

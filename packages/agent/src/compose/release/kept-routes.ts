@@ -14,6 +14,8 @@ interface NarrowedJobs {
   /** The job with the released and the kept groups. */
   readonly next: Job;
   readonly kept: readonly string[];
+  /** Whether the project has recorded its files, which it does once all services have their priorities. */
+  readonly hasFiles: boolean;
 }
 
 /** Throws if a route would lose its middleware, or be outranked only because a kept group lacks its priority. */
@@ -34,7 +36,7 @@ export function checkKeptRoutes(jobs: NarrowedJobs): void {
     );
 }
 
-function unrankedKeptGroups({ previous, whole, next, kept }: NarrowedJobs): string[] {
+function unrankedKeptGroups({ previous, whole, next, kept, hasFiles }: NarrowedJobs): string[] {
   const before = routedGroups(previous);
   const inFiles = routedGroups(whole);
   const after = routedGroups(next);
@@ -44,6 +46,7 @@ function unrankedKeptGroups({ previous, whole, next, kept }: NarrowedJobs): stri
   return kept.filter(
     (name) =>
       after.get(name)?.isRanked === false &&
+      (!hasFiles || after.get(name)?.hasPath) &&
       !isStoppedGroup(findTaskGroup(next, name)) &&
       (inFiles.get(name)?.isRanked ?? lacksAll),
   );

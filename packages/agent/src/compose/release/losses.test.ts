@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { IngressSettings, type Job, make } from '@serai/api';
-import { withCreatedVolumes, withImageVolumes } from '#model';
+import { exchangedVolumeLines, withCreatedVolumes, withImageVolumes } from '#model';
 import { convertCompose } from '../convert/convert.ts';
 import { composeJobOf } from './converted-job.ts';
 import { exposureChanges } from './exposure.ts';
@@ -49,6 +49,16 @@ test('data that stays behind needs -yes, unless its service is only removed', ()
   assert.deepEqual(left({ web, backup, db: { ...db, volumes: ['other:/data'] } }), ['/data -yes']);
   assert.deepEqual(left({ web, postgres: db }), ['/var/db -yes']);
   assert.deepEqual(left({ web }), ['/data -remove-orphans', '/var/db -remove-orphans']);
+});
+
+test('a rollback names the data that a service exchanges for another volume', () => {
+  const lines = (volumes: string[]): string =>
+    exchangedVolumeLines(stored({ db }), stored({ db: { ...db, volumes } })).join();
+  assert.match(
+    lines(['other:/data']),
+    /^db: its data in \/data stays behind in a\/shop--data, and it runs on a\/shop--other/,
+  );
+  assert.equal(lines(['other:/data', 'data:/old']) + lines(['data:/data']), '');
 });
 
 test('other Compose files or env files are a loss, but an absent .env or record is not', () => {

@@ -60,7 +60,7 @@ export function dataLeftBehind(previous: Job | undefined, submitted: Job): Relea
         ? 'declare it as an external volume'
         : after.has(Service)
           ? 'mount it as before'
-          : 'give the service its old name';
+          : 'mount that volume, or for an anonymous one, give the service its old name';
       return {
         text: `${Service}: its data in ${Target} stays behind in the volume ${Source}${isPerReplica ? '[0]' : ''}. To use it again, ${remedy}`,
         flag: after.has(Service) || mayRename ? '-yes' : '-remove-orphans',

@@ -11,6 +11,7 @@ import {
   itemUses,
   mustStopBetween,
   pushedImageOf,
+  refilled,
   restartTriggersOf,
   runsOnce,
   updateSurge,
@@ -21,7 +22,8 @@ import { withoutKnownShortages } from './apply.ts';
 
 import type { UpRequest } from './existing-project.ts';
 import { type ImageSources, standsFor } from './image-sources.ts';
-import { convertRelease } from './plan.ts';
+import type { Inspection } from './inspect.ts';
+import { convertRelease, type ReleasePlan } from './plan.ts';
 import { narrowedPlan, recreatedGroups, releasedPart } from './selection.ts';
 import { draftRelease, planSelected, type UpSession } from './up.ts';
 import { listUpload } from './uploads.ts';
@@ -55,6 +57,33 @@ export async function comparePushed(
       conditions.set(service, source ? 'there is a newer image' : 'its build gives another image');
   }
   return { pushed, changed, conditions };
+}
+
+/** Returns the uses of the variable's items whose values a release changes. A value that was set in the cluster stays. */
+export function changedItems(
+  {
+    job,
+    items,
+    stack,
+  }: Pick<ReleasePlan, 'job' | 'items'> & { readonly stack: Pick<ConvertedStack, 'spans'> },
+  { record, variable: live }: Pick<Inspection, 'record' | 'variable'>,
+): ReturnType<typeof itemUses> {
+  const set = new Map(
+    (record?.EnvNames ?? []).flatMap(({ Name, IsEdited, Places }) => {
+      const [place] = IsEdited ? (Places ?? []) : [];
+      return place ? [[Name, live?.Items?.[place.Key]?.slice(place.Start, place.End)] as const] : [];
+    }),
+  );
+  return itemUses(job).filter(({ name, variable = name }) => {
+    const value = items.get(name);
+    const spans = stack.spans.get(name) ?? [];
+    if (value === undefined) return false;
+    const own = spans.length === 0 ? (set.get(name) ?? set.get(variable)) : undefined;
+    const now = live?.Items?.[name];
+    return (
+      (own === undefined || own !== now) && refilled({ value, spans }, (each) => set.get(each)).value !== now
+    );
+  });
 }
 
 const replaced = 'would be replaced';
@@ -93,9 +122,7 @@ export async function previewRelease(
   const input = { params: { id: draft.job.ID }, body: { Job: spec, Diff: false } };
   const planned = services.length > 0 ? await session.client.value(routes.jobs.plan, input) : undefined;
 
-  const edited = itemUses(draft.job).filter(
-    ({ name }) => draft.items.has(name) && draft.items.get(name) !== inspection.variable?.Items?.[name],
-  );
+  const edited = changedItems(draft, inspection);
   const recreated = recreatedGroups(draft, request, session.namespace);
   const reasonsOf = ({ Name, Tasks }: TaskGroup): string[] => {
     const names = (Tasks ?? []).map((task) => task.Name);

@@ -92,7 +92,7 @@ function keptMeta(previous: Job, next: Job, kept: readonly TaskGroup[]): Job['Me
 /** Returns the plan for only the selected services. Those that share a network are released together. */
 export function narrowedPlan(
   plan: ReleasePlan,
-  { job: previous, source }: Pick<Inspection, 'job' | 'source'>,
+  { job: previous, source, record }: Pick<Inspection, 'job' | 'source' | 'record'>,
   selection: ServiceSelection | undefined,
 ): ReleasePlan {
   if (!selection) return plan;
@@ -119,7 +119,14 @@ export function narrowedPlan(
 
   const job = { ...plan.job, Meta, TaskGroups: merged(plan.job.TaskGroups) };
   const keptNames = kept.map(({ Name }) => Name);
-  if (previous && kept.length > 0) checkKeptRoutes({ previous, whole: plan.job, next: job, kept: keptNames });
+  if (previous && kept.length > 0)
+    checkKeptRoutes({
+      previous,
+      whole: plan.job,
+      next: job,
+      kept: keptNames,
+      hasFiles: Boolean(record?.Files),
+    });
 
   const services = new Set(serviceNames(own));
   const others = [...tasksOf(plan.job), ...kept].filter(({ Name }) => !services.has(Name));

@@ -81,13 +81,17 @@ function sharedMiddlewares(job: Job): ReadonlyMap<string, MiddlewareDefinition> 
   return definitions;
 }
 
-/** Returns the groups of a project that have a route, each with whether one of those has a priority tag. */
-export function routedGroups(job: Job): ReadonlyMap<string, { readonly isRanked: boolean }> {
-  const routed = jobServices(job).filter(({ service }) => valuesOf(service.Tags, 'ingress.host=').length > 0);
-  const hasRank = ({ service }: JobService): boolean =>
-    [priorityPrefix, ruleLengthPrefix].some((prefix) => valuesOf(service.Tags, prefix).length > 0);
-  const byGroup = Map.groupBy(routed, ({ group }) => group.Name);
-  return new Map([...byGroup].map(([name, services]) => [name, { isRanked: services.some(hasRank) }]));
+/** Returns the groups of a project that have a route, each with whether one of those has a priority tag, and a path. */
+export function routedGroups(job: Job): ReadonlyMap<string, Record<'isRanked' | 'hasPath', boolean>> {
+  const has = (services: readonly JobService[], ...prefixes: string[]): boolean =>
+    services.some(({ service }) => prefixes.some((prefix) => valuesOf(service.Tags, prefix).length > 0));
+  const routed = jobServices(job).filter((each) => has([each], 'ingress.host='));
+  return new Map(
+    [...Map.groupBy(routed, ({ group }) => group.Name)].map(([name, own]) => [
+      name,
+      { isRanked: has(own, priorityPrefix, ruleLengthPrefix), hasPath: has(own, 'ingress.path=') },
+    ]),
+  );
 }
 
 /** Returns the middlewares that a project's routes name and none of its services defines, each with a group that uses it. */

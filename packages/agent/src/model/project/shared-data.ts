@@ -4,7 +4,7 @@
 import type { Job, TaskGroup } from '@serai/api';
 import { serviceNames, volumeBlocksOf, volumeMountsOf } from '../job-parts.ts';
 import { multiWriterMode } from '../release/volume-writers.ts';
-import { changedMounts, sharedVolumePrefix } from './mounts.ts';
+import { changedMounts, projectMounts, sharedVolumePrefix } from './mounts.ts';
 
 /** Starts the label of the `volume` block for a shared volume that a project uses, but does not own. */
 export const externalLabelPrefix = 'external.';
@@ -67,6 +67,16 @@ export function leftVolumeWarnings(current: Job, next: Job): string[] {
   return changedMounts(current, next).flatMap(({ from: { Service, Target, Kind, Source }, to }) =>
     Kind === 'host' && services.includes(Service) && (seeded.includes(Source) || isSharedVolume(Source))
       ? `${Service} has its data for ${Target} in the volume ${Source}, and this version runs it ${to ? `on ${to.Source} instead` : 'without that'}`
+      : [],
+  );
+}
+
+/** Describes the data that the services of `current` leave behind, since `next` gives them other volumes in its place. */
+export function exchangedVolumeLines(current: Job, next: Job): string[] {
+  const mounts = projectMounts(next);
+  return changedMounts(current, next).flatMap(({ from: { Service, Target, Source }, to }) =>
+    to && !mounts.some((each) => each.Service === Service && each.Source === Source)
+      ? `${Service}: its data in ${Target} stays behind in ${Source}, and it runs on ${to.Source} instead`
       : [],
   );
 }

@@ -15,6 +15,7 @@ import {
 } from '@serai/api';
 import {
   crashedDuringDeployment,
+  exchangedVolumeLines,
   hasFinished,
   isScheduledGroup,
   isServerTerminal,
@@ -149,14 +150,20 @@ export function projectView(state: StateReader, project: ProjectRow, viewInputs:
   const volumes = viewInputs.guard.has('host-volume-read', job.Namespace)
     ? state.hostVolumesOf(job.Namespace)
     : [];
-  const targets = rollbackTargets(state, job, viewInputs.values).map(({ release }) => release.Number);
+  const targets = new Map(
+    rollbackTargets(state, job, viewInputs.values).map((each) => [
+      each.release.Number,
+      exchangedVolumeLines(job, each.job),
+    ]),
+  );
   return {
     ...projectStub(state, project, viewInputs),
     Releases: project.Releases.toReversed().map(
       ({ Inputs: _inputs, Files: _files, ...release }): ProjectRelease => ({
         ...release,
         DeploymentID: deploymentOfVersion(state, { ...job, Version: release.JobVersion })?.ID ?? '',
-        CanRollBack: targets.includes(release.Number),
+        CanRollBack: targets.has(release.Number),
+        ...(targets.get(release.Number)?.length ? { LeftData: targets.get(release.Number) ?? [] } : {}),
       }),
     ),
     Volumes: projectMounts(job).map((mount) => ({

@@ -106,6 +106,11 @@ function ReleaseLine({
           onClose={() => setAsking(false)}
         >
           <p>{strings.rollBackHint}</p>
+          {release.LeftData?.map((line) => (
+            <p key={line} class="long">
+              {line}
+            </p>
+          ))}
         </ConfirmDialog>
       )}
     </li>

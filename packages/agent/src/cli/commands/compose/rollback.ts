@@ -4,6 +4,7 @@ import { type Project, routes } from '@serai/api';
 import { UsageError } from '#base';
 import { defineCommand } from '../../command.ts';
 import { detachFlag, verboseFlag } from '../../common-flags.ts';
+import { confirmUnnamedLoss, guardFlags } from '../../guard.ts';
 import { formatUnixNano } from '../../output/format.ts';
 import { formatList } from '../../output/ui.ts';
 import { awaitProject, detachFromProject } from './follow.ts';
@@ -16,11 +17,12 @@ export const command = defineCommand({
 Goes back to the latest other release that succeeded, with its images, files and environment. Only the services that
 differ are replaced. Data, replica counts and values that were set in the cluster stay, and no migration runs.
 
-A second rollback undoes the first.`,
+A second rollback undoes the first. One that puts a service back on another volume needs -yes in a script.`,
   flags: {
     ...composeGlobalFlags,
     ...detachFlag,
     ...verboseFlag,
+    ...guardFlags,
     list: { kind: 'bool', help: 'List the releases, and change nothing.' },
     to: { kind: 'text', hint: 'number', help: 'Go back to this release.' },
   },
@@ -31,13 +33,17 @@ A second rollback undoes the first.`,
       throw new UsageError('-to takes the number of a release: see -list');
     const { api, session, job } = await selectedComposeJob(context, flags);
     const { ID: id } = job;
+    const project = await api.client.value(routes.project.get, { params: { id } });
     if (flags.bool('list')) {
-      context.ui.output(releaseTable(await api.client.value(routes.project.get, { params: { id } })));
+      context.ui.output(releaseTable(project));
       return 0;
     }
+    const Release = Number(flags.text('to'));
+    const target = project.Releases?.find((each) => (Release ? each.Number === Release : each.CanRollBack));
+    await confirmUnnamedLoss(context, target?.LeftData ?? [], flags.bool('yes'));
     const operation = await api.client.value(routes.project.rollback, {
       params: { id },
-      body: { Release: Number(flags.text('to')) },
+      body: { Release },
     });
     if (flags.bool('verbose')) session.step(`Started operation ${operation.ID}`);
     const change = { id, operation, verb: 'roll back' };

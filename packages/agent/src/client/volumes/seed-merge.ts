@@ -34,7 +34,7 @@ export interface SeedChanges {
   readonly skipped: readonly string[];
   /** Those that the seed has, and that keep it from being applied. */
   readonly conflicts: readonly string[];
-  /** Why, if tasks have not written these paths: they may be parts of a `database`, or be `open` in a running task. */
+  /** Why copying them in would not be safe either: they may be parts of a `database`, or be `open` in a running task. */
   readonly doubt?: 'database' | 'open';
   /** Whether a task has ever written to the volume. */
   readonly isWritten: boolean;
@@ -106,6 +106,7 @@ export function mergeSeed(versions: Versions): SeedChanges {
   // A database is corrupted by any file of another, even by its text files.
   const data = isFiles ? [] : incoming.filter((path) => mayBeData(path, versions));
   const nothing = { applied: [], skipped: changed, isWritten };
+  if (!new Set(data).isDisjointFrom(new Set(conflicts))) return { ...nothing, conflicts, doubt: 'database' };
   if (data.length > 0 && conflicts.length > 0) return { ...nothing, conflicts };
   const parts = databaseParts(versions, data, taskChanges);
   if (parts.length > 0) return { ...nothing, conflicts: parts, doubt: 'database' };

@@ -18,6 +18,7 @@ import { dirname, join, relative } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { SafeDir } from '#base';
 import { isUnwritten, linkSeededFile, seedVolume } from './seed.ts';
+import { mergeSeed } from './seed-merge.ts';
 
 type Files = Readonly<Record<string, string>>;
 
@@ -330,4 +331,20 @@ test('a volume that started empty keeps its mode when files arrive', async (t) =
   chmodSync(volume, 0o707);
   await release({ page: '1' }, { keepsOwner: true });
   assert.equal(statSync(volume).mode & 0o777, 0o707);
+});
+
+test('a conflict in a file that may be a database is reported as one, so that nobody is told to overwrite it', () => {
+  const doubtAbout = (kind: string) =>
+    mergeSeed({
+      own: new Map([['app.db', `${kind}:1`]]),
+      agreed: new Map(),
+      seed: new Map([['app.db', `${kind}:2`]]),
+      volume: new Map([['app.db', 'other']]),
+      wasWritten: true,
+      isInUse: false,
+      isFiles: false,
+      wasFiles: false,
+      isRelease: true,
+    }).doubt;
+  assert.deepEqual([doubtAbout('binary'), doubtAbout('text')], ['database', undefined]);
 });

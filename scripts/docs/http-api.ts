@@ -23,6 +23,7 @@ const titles: Readonly<Record<keyof typeof routes, string>> = {
   ingress: 'Ingress',
   notify: 'Notifications',
   apply: 'Declarative configuration',
+  audit: 'Audit log',
   gitSources: 'Git sources',
   images: 'Pushed images',
   backup: 'Backups',

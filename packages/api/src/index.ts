@@ -16,6 +16,7 @@ export * from './objects/agent-tls.ts';
 export * from './objects/allocation.ts';
 export * from './objects/apply.ts';
 export * from './objects/attention.ts';
+export * from './objects/audit.ts';
 export * from './objects/autopilot.ts';
 export * from './objects/backup.ts';
 export * from './objects/catalog.ts';

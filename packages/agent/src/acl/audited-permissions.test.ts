@@ -6,7 +6,9 @@ import { describeAction } from './action-text.ts';
 import { permissionsOfAuditLine } from './audited-permissions.ts';
 
 const read = (capability: string, rights: string[] = [], namespace = 'prod'): unknown =>
-  permissionsOfAuditLine({ rights, capability, namespace })?.map(describeAction);
+  permissionsOfAuditLine({ Rights: rights, Capability: capability, Namespace: namespace })?.map(
+    describeAction,
+  );
 
 test('the permissions that the server recorded take precedence', () => {
   const noted = 'read-job on namespace "dev"';
@@ -33,13 +35,13 @@ test('a fine-grained capability is preferred to submit-job, which the caller may
   assert.deepEqual(read('namespace:submit-job or register-job'), ['register-job on namespace "prod"']);
   const capability = 'namespace:submit-job or deregister-job or purge-job';
   assert.deepEqual(read(capability), ['deregister-job on namespace "prod"']);
-  const purge = permissionsOfAuditLine({ rights: [], capability, namespace: 'prod', purge: true });
+  const purge = permissionsOfAuditLine({ Capability: capability, Namespace: 'prod', Purge: true });
   assert.deepEqual(purge?.map(describeAction), ['purge-job on namespace "prod"']);
 });
 
 test('a change by a Git source also needs read-job', () => {
-  const call = { rights: [], capability: 'namespace:submit-job or register-job', namespace: 'prod' };
-  assert.deepEqual(permissionsOfAuditLine({ ...call, commit: '4865f39d' })?.map(describeAction), [
+  const call = { Capability: 'namespace:submit-job or register-job', Namespace: 'prod' };
+  assert.deepEqual(permissionsOfAuditLine({ ...call, Commit: '4865f39d' })?.map(describeAction), [
     'register-job on namespace "prod"',
     'read-job on namespace "prod"',
   ]);

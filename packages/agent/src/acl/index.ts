@@ -3,7 +3,7 @@
 // decision. Pure: must not know about stored tokens or requests.
 
 export { describeAction, parseAction } from './action-text.ts';
-export { type LoggedRequirement, permissionsOfAuditLine } from './audited-permissions.ts';
+export { permissionsOfAuditLine } from './audited-permissions.ts';
 export { compileAcl, denyAll, managementAcl } from './compile/compile-acl.ts';
 export type * from './contract.ts';
 export * from './expectations/check.ts';

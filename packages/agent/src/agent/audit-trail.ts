@@ -35,6 +35,10 @@ interface AuditSinkOptions {
 export interface AuditOptions {
   readonly sinks: readonly AuditSinkOptions[];
   readonly filters: readonly AuditFilter[];
+  readonly onlyEvidence: boolean;
+  /** For a server's copy of the cluster's audit log. */
+  readonly retentionMs: number;
+  readonly retentionBytes: number;
 }
 
 /**
@@ -69,6 +73,9 @@ export function auditOptions({ audit }: CompiledConfig, dataDir: string): AuditO
       stages,
       operations,
     })),
+    onlyEvidence: audit.requests === 'evidence',
+    retentionMs: audit.retentionMs,
+    retentionBytes: audit.retentionBytes,
   };
 }
 
@@ -85,7 +92,7 @@ const defaultSink: AuditSinkOptions = {
 };
 
 /** Returns the directory of the audit log and its signing key. */
-function auditDirectory(dataDir: string): string {
+export function auditDirectory(dataDir: string): string {
   return join(dataDir, 'audit');
 }
 
@@ -97,7 +104,7 @@ export function makeAuditLog(
 ): AuditLog {
   const sinks = options.sinks.map((sink) => makeSink(sink, of.dataDir, dependencies));
   return new AuditLog(
-    { directory: auditDirectory(of.dataDir), agent: of.agent, sinks, filters: options.filters },
+    { ...options, directory: auditDirectory(of.dataDir), agent: of.agent, sinks },
     dependencies,
   );
 }

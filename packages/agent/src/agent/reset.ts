@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: MPL-2.0
 // Deletes what makes a data directory an agent's, for "serai reset". Only known entries go, and never a host volume.
 
-import { realpathSync } from 'node:fs';
-import { readdir, readFile, rmdir } from 'node:fs/promises';
+import { constants, existsSync, realpathSync } from 'node:fs';
+import { cp, readdir, readFile, rmdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import { evidenceDirectory } from '#audit';
 import { type Clock, type Logger, parseMountInfo, SafeDir } from '#base';
 import { addressFileName } from '#config';
 import { DirectoryLock, nodeDisk } from '#engine';
 import { readDynamicVolumes } from '#volumes';
+import { auditDirectory } from './audit-trail.ts';
 import { stopOrphanedTasks, supervisorOf } from './task-drivers.ts';
 
 /** The directories whose contents are deleted. */
@@ -52,12 +54,24 @@ export async function resetDataDirectory(
     }));
     const kept = [record, ...context.staticVolumes, ...volumes.map(({ path }) => path)].map(realPath);
     await stopOrphanedTasks(context, { isFinal: true });
+    await keepEvidence(context);
     for (const name of stateDirectories) await deleteDirectory(realPath(join(dataDir, name)), kept, context);
     for (const name of stateFiles) await new SafeDir(dataDir).remove(name, { recursive: true });
     return volumes;
   } finally {
     lock.release();
   }
+}
+
+/** Moves a server's copy of the cluster's audit log beside the agent's own, where the next cluster doesn't adopt it. */
+async function keepEvidence({ dataDir, clock }: ResetContext): Promise<void> {
+  const evidence = join(dataDir, 'server', evidenceDirectory);
+  if (!existsSync(evidence)) return;
+  // A copy, since either directory may be a mount point.
+  await cp(evidence, join(auditDirectory(dataDir), `cluster-${Math.floor(clock.nowMs())}`), {
+    recursive: true,
+    mode: constants.COPYFILE_FICLONE,
+  });
 }
 
 function realPath(path: string): string {

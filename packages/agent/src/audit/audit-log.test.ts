@@ -11,8 +11,8 @@ import { AuditLog, type AuditLogOptions, sealIntervalMs } from './audit-log.ts';
 import type { AuditedCall } from './call.ts';
 import { readPublicKey } from './chain.ts';
 import { loadHead, publicKeyFile } from './chain-files.ts';
+import { readEvent } from './reading/event.ts';
 import { filesOf, linesOf } from './reading/lines.ts';
-import { readCall } from './reading/search.ts';
 import { type Verdict, Verifier } from './reading/verify.ts';
 import { FileSink, type FileSinkOptions } from './sinks/file-sink.ts';
 import { sinkRetryMs } from './sinks/sink-queue.ts';
@@ -21,6 +21,7 @@ import { StreamSink } from './sinks/stream-sink.ts';
 const call: AuditedCall = {
   entry: 'http',
   weight: 'write',
+  kind: 'change',
   operation: 'job.register',
   capability: 'namespace:submit-job',
   object: 'web',
@@ -92,17 +93,16 @@ test('a request is logged before and after it runs, in a file that only its owne
   assert.equal(files.lines().length, 2, 'the agent started, and the call came in');
   recorded.end({ status: 403, failure: 'denied', explanation: 'e1' });
   await log.stop();
-  const [before, after] = files.lines().flatMap((line) => readCall(line) ?? []);
-  assert.equal(before?.stage, 'OperationReceived');
+  const [before, after] = files.lines().flatMap((line) => readEvent(line) ?? []);
+  assert.equal(before?.Status, 0);
   assert.deepEqual(after, {
     ...before,
-    time: after?.time,
-    stage: 'OperationComplete',
-    status: 403,
-    error: 'permission denied',
-    explanationId: 'e1',
+    Time: after?.Time,
+    Status: 403,
+    Error: 'permission denied',
+    ExplanationID: 'e1',
   });
-  assert.equal(after?.operation, 'job.register');
+  assert.equal(after?.Operation, 'job.register');
   assert.equal(statSync(files.path).mode & 0o777, 0o600);
   assert.equal(statSync(join(files.directory, 'signing-key.pem')).mode & 0o777, 0o600);
 });
@@ -265,13 +265,42 @@ test('filters exclude endpoints, stages and operations', async (t) => {
   for (const change of [{ endpoint: '/v1/metrics' }, { verb: 'GET' }, { operation: 'node.drain' }, {}])
     log.begin({ ...call, ...change }).end({ status: 200 });
   await log.stop();
-  const found = files.lines().flatMap((line) => readCall(line) ?? []);
+  const found = files.lines().flatMap((line) => readEvent(line) ?? []);
   assert.deepEqual(
-    found.map(({ verb, stage }) => [verb, stage]),
+    found.map(({ Verb, Status }) => [Verb, Status === 0 ? 'OperationReceived' : 'OperationComplete']),
     [
       ['GET', 'OperationComplete'],
       ['PUT', 'OperationReceived'],
       ['PUT', 'OperationComplete'],
+    ],
+  );
+});
+
+test('sinks that get only evidence leave out routine reads, and anonymous requests that fail are limited', async (t) => {
+  const files = new TestLog(t);
+  const log = await files.start({ onlyEvidence: true });
+  const read = { ...call, kind: 'read', weight: 'read', operation: 'job.get' } as const;
+  const anonymous = { ...call, caller: { accessorId: '', address: '192.0.2.2' } };
+  log.begin(read).end({ status: 200 });
+  log.begin(read).end({ status: 403, failure: 'denied' });
+  for (let i = 0; i < 3_000; i++) log.begin(anonymous).end({ status: 403, failure: 'denied' });
+  log.begin(anonymous).end({ status: 200 });
+  await record(log);
+  await log.stop();
+
+  const found = files.lines().flatMap((line) => readEvent(line) ?? []);
+  const counts = Map.groupBy(
+    found,
+    ({ Operation, AccessorID, Status }) => `${Operation} ${AccessorID} ${Status}`,
+  );
+  assert.deepEqual(
+    [...counts].map(([what, events]) => `${what}: ${events.length}`),
+    [
+      'job.get a1 403: 1',
+      'job.register anonymous 403: 999',
+      'job.register anonymous 200: 1',
+      'job.register a1 0: 1',
+      'job.register a1 200: 1',
     ],
   );
 });
@@ -284,7 +313,7 @@ test('filters can change while the agent runs', async (t) => {
   log.configure({ filters: [] });
   await record(log);
   await log.stop();
-  assert.equal(files.lines().flatMap((line) => readCall(line) ?? []).length, 2);
+  assert.equal(files.lines().flatMap((line) => readEvent(line) ?? []).length, 2);
 });
 
 test('a log file that was moved away is not modified', async (t) => {

@@ -2,9 +2,25 @@
 // An agent's audit log: formats calls as lines, hash-chains them and writes them to the sinks.
 
 import { createPublicKey, type KeyObject } from 'node:crypto';
-import { AppError, type Clock, type Logger, type Metrics, type Random, type Startable, Ticker } from '#base';
+import {
+  AppError,
+  type Clock,
+  hourMs,
+  type Logger,
+  type Metrics,
+  type Random,
+  type Startable,
+  Ticker,
+} from '#base';
 import type { Auditor, AuditRecord } from './auditor.ts';
-import { type AuditedCall, type AuditedOutcome, type AuditedSubject, type Stage, stages } from './call.ts';
+import {
+  type AuditedCall,
+  type AuditedOutcome,
+  type AuditedSubject,
+  isRefusal,
+  type Stage,
+  stages,
+} from './call.ts';
 import { type ChainHead, emptyChain, HashChain, keyId, signHead } from './chain.ts';
 import { type LogTail, loadHead, loadSigningKey, readTail, saveHead } from './chain-files.ts';
 import { type FormattedCall, formatCall, formatCompleteEvent, formatReceivedEvent } from './event-text.ts';
@@ -14,6 +30,9 @@ import { SinkQueue } from './sinks/sink-queue.ts';
 
 /** Interval in milliseconds between signature lines in the audit log, while there are unsigned lines. */
 export const sealIntervalMs = 5_000;
+
+/** Maximum number of denied reads and anonymous requests per hour in sinks that get only evidence. The servers count the rest. */
+const maxHourlyDenials = 1_000;
 
 /** A destination of the audit log, with its delivery guarantee. */
 export interface AuditSink {
@@ -34,6 +53,8 @@ export interface AuditLogOptions {
   readonly agent: string;
   readonly sinks: readonly AuditSink[];
   readonly filters: readonly AuditFilter[];
+  /** Whether the sinks get no routine reads, and only a limited number of denials. */
+  readonly onlyEvidence?: boolean;
 }
 
 /** The clock, randomness, logger and metrics that the audit log uses. */
@@ -42,6 +63,8 @@ export interface AuditLogDependencies {
   readonly random: Random;
   readonly log: Logger;
   readonly metrics: Metrics;
+  /** Called whenever a sink starts to fail. */
+  readonly onFailure?: () => void;
 }
 
 /** The Auditor that writes hash-chained, periodically signed lines to the configured sinks. */
@@ -55,18 +78,15 @@ export class AuditLog implements Auditor, Startable {
   #sealed = 0;
   /** Woken by each unsigned line, once the log has started. */
   #seals: Ticker | undefined;
-  readonly #failureListeners: (() => void)[] = [];
   #sealing: Promise<void> = Promise.resolve();
+  #denials = { untilMs: 0, count: 0 };
 
   constructor(options: AuditLogOptions, dependencies: AuditLogDependencies) {
     this.#options = options;
     this.#dependencies = dependencies;
     this.#filters = new AuditFilters(options.filters);
-    const onFailure = (): void => {
-      for (const listener of this.#failureListeners) listener();
-    };
     this.#queues = options.sinks.map(
-      ({ sink, enforced }) => new SinkQueue({ enforced }, { ...dependencies, sink, onFailure }),
+      ({ sink, enforced }) => new SinkQueue({ enforced }, { ...dependencies, sink }),
     );
   }
 
@@ -107,18 +127,16 @@ export class AuditLog implements Auditor, Startable {
     return this.#queues.find((queue) => queue.enforced && queue.failed)?.failureMessage;
   }
 
-  /** Calls `listener` whenever a sink starts to fail. */
-  onFailure(listener: () => void): void {
-    this.#failureListeners.push(listener);
-  }
-
   /** Reopens the log files, for external log rotation. */
   async reopen(): Promise<void> {
     await Promise.all(this.#queues.map((queue) => queue.reopen()));
   }
 
   begin(call: AuditedCall): AuditRecord {
-    if (call.weight === 'none') return this.#onlyRefused(call);
+    if (call.weight === 'none') return this.#afterward(call, { ifAllowed: false });
+    const { accessorId, holder } = call.caller;
+    if (this.#options.onlyEvidence && (call.kind === 'read' || (accessorId === '' && holder === undefined)))
+      return this.#afterward(call, { ifAllowed: call.kind !== 'read' });
     const text = formatCall(this.#dependencies.random.uuid(), call);
     const ready = this.#received(call, text);
     // Avoids an unhandled rejection if the caller does not await it.
@@ -131,13 +149,23 @@ export class AuditLog implements Auditor, Startable {
     return { id: text.id, ready, about, end: (outcome) => this.#complete(last.call, last.text, outcome) };
   }
 
-  /** Records an otherwise unaudited call only if it is denied. */
-  #onlyRefused(call: AuditedCall): AuditRecord {
-    const end = (outcome: AuditedOutcome): void => {
-      if (outcome.failure !== 'denied' && outcome.failure !== 'unauthenticated') return;
-      this.#complete(call, formatCall(this.#dependencies.random.uuid(), call), outcome);
+  /** Records a call only once it has ended: if it is denied, and with `ifAllowed` also if it succeeds. */
+  #afterward(call: AuditedCall, { ifAllowed }: { readonly ifAllowed: boolean }): AuditRecord {
+    let known = call;
+    const about = (subject: AuditedSubject): void => {
+      known = { ...call, ...subject };
     };
-    return { id: '', ready: undefined, about: () => {}, end };
+    const end = (outcome: AuditedOutcome): void => {
+      const isWanted = isRefusal(outcome) ? this.#admitsDenial() : ifAllowed && !outcome.failure;
+      if (isWanted) this.#complete(known, formatCall(this.#dependencies.random.uuid(), known), outcome);
+    };
+    return { id: '', ready: undefined, about, end };
+  }
+
+  #admitsDenial(): boolean {
+    const nowMs = this.#dependencies.clock.monotonicMs();
+    if (nowMs >= this.#denials.untilMs) this.#denials = { untilMs: nowMs + hourMs, count: 0 };
+    return !this.#options.onlyEvidence || ++this.#denials.count <= maxHourlyDenials;
   }
 
   #received(call: AuditedCall, text: FormattedCall): Promise<void> | undefined {

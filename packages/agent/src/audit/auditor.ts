@@ -2,7 +2,7 @@
 // The interface through which request handlers write to the audit log: one `begin` before a call and one `end` after
 // it.
 
-import type { AuditedCall, AuditedOutcome, AuditedSubject } from './call.ts';
+import type { AuditedCall, AuditedOutcome, AuditedSubject, Decision } from './call.ts';
 
 /** The handle through which a request handler records one call in the audit log, from its arrival to its outcome. */
 export interface AuditRecord {
@@ -12,8 +12,6 @@ export interface AuditRecord {
   readonly ready: Promise<void> | undefined;
   /** Sets the call's object and namespace, if they only become known after it began. */
   about(subject: AuditedSubject): void;
-  /** Reports that a session was authorized and is now running. */
-  running?(): void;
   end(outcome: AuditedOutcome): void;
 }
 
@@ -26,3 +24,23 @@ export interface Auditor {
 export const noAuditor: Auditor = { begin: () => nothing };
 
 const nothing: AuditRecord = { id: '', ready: undefined, about: () => {}, end: () => {} };
+
+/** The interface through which each decision enters the cluster's audit log, once, where it is made. */
+export interface EvidenceRecorder {
+  /** @throws AppError `unavailable` if the call must not run, because it could not be recorded */
+  admit(call: Pick<AuditedCall, 'kind' | 'weight'>): void;
+  /** Records or counts a decision. A secret or a shell may be handed out once the result has resolved. */
+  record(decision: Decision): Promise<void> | undefined;
+}
+
+/** An evidence recorder that discards all decisions. */
+export const noEvidence: EvidenceRecorder = { admit: () => {}, record: () => undefined };
+
+/** Records a decision that no request is waiting for, in the agent's own sinks and as evidence. */
+export function recordDecision(
+  { auditor, evidence }: { readonly auditor: Auditor; readonly evidence: EvidenceRecorder },
+  decision: Decision,
+): void {
+  auditor.begin(decision.call).end(decision.outcome);
+  void evidence.record(decision);
+}

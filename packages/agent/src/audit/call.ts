@@ -3,6 +3,7 @@
 // query strings, headers and error messages are deliberately excluded, since they may contain secrets.
 
 import type { ErrorCode } from '#base';
+import type { AuditedOperation } from './operation.ts';
 
 /** The caller of an audited request, as far as it is known when the request arrives. */
 export interface AuditedCaller {
@@ -20,6 +21,10 @@ export interface AuditedCaller {
   readonly holder?: string | undefined;
   readonly address: string;
   readonly userAgent?: string | undefined;
+  /** The agent that passed the call on, and so vouches for the address. Absent if a server took it. */
+  readonly relay?: string | undefined;
+  /** Whether the caller is a task with its workload identity. */
+  readonly isTask?: boolean | undefined;
 }
 
 /** The object that an audited call acts on. */
@@ -30,7 +35,7 @@ export interface AuditedSubject {
 }
 
 /** An HTTP request or RPC as the audit log records it. */
-export interface AuditedCall extends AuditedSubject {
+export interface AuditedCall extends AuditedSubject, AuditedOperation {
   /** The interface that received the call, or `operation` for the result of work that the leader carried out. */
   readonly entry: 'http' | 'rpc' | 'task-api' | 'operation';
   /**
@@ -38,15 +43,17 @@ export interface AuditedCall extends AuditedSubject {
    * when possible but never rejected, because operators need it to diagnose and fix a failing audit log.
    */
   readonly weight: 'none' | 'read' | 'write' | 'critical' | 'rescue';
-  /** `job.register` */
-  readonly operation: string;
   readonly capability: string;
+  /** The name of an object that is identified by an ID, such as a token. */
+  readonly objectName?: string | undefined;
+  /** What was granted or changed. It never holds a value that may be secret. */
+  readonly detail?: string | undefined;
   /** The command of an exec session, without its arguments, which may be secret. */
-  readonly program?: string;
-  /** ID of the job in which an exec session runs. */
-  readonly job?: string;
+  readonly program?: string | undefined;
+  /** ID of the job of the allocation that the call addresses. */
+  readonly job?: string | undefined;
   /** The Git commit that a Git source applied with this call. */
-  readonly commit?: string;
+  readonly commit?: string | undefined;
   /** Set if the call purges a job instead of only stopping it. */
   readonly purge?: true;
   /** HTTP method, or RPC */
@@ -66,6 +73,8 @@ export interface AuditedOutcome {
   readonly failure?: Failure;
   /** The ID with which `acl explain` can look up a denial. */
   readonly explanation?: string;
+  /** The rule that refused the call. */
+  readonly deniedBy?: string | undefined;
   /** The permissions that the caller used, in policy terms. Absent if another agent authorized the call. */
   readonly rights?: readonly string[];
 }
@@ -93,3 +102,28 @@ export const failureTexts: Readonly<Record<Failure, string>> = {
 export const stages = { received: 'OperationReceived', complete: 'OperationComplete' } as const;
 /** The point at which an audit log event records a request: when it was received, or when it completed. */
 export type Stage = (typeof stages)[keyof typeof stages];
+
+/** Whether a call was refused, because of its token or by a rule. */
+export const isRefusal = ({ failure }: AuditedOutcome): boolean =>
+  failure === 'denied' || failure === 'unauthenticated';
+
+/** A call that has been decided, or a number of its repeats. */
+export interface Decision {
+  readonly call: AuditedCall;
+  readonly outcome: AuditedOutcome;
+  /** The number of repeats that it stands for. */
+  readonly count?: number | undefined;
+  /** When it, or the first of its repeats, happened, if that was before it is recorded. RFC 3339. */
+  readonly since?: string | undefined;
+}
+
+/** Returns the namespace that the permissions of a call name, or undefined if they name none or several. */
+export function namespaceOfRights(rights: readonly string[]): string | undefined {
+  let only: string | undefined;
+  for (const right of rights) {
+    const named: string | undefined = / namespace "([^"\\]+)"$/.exec(right)?.[1] ?? only;
+    if (only !== undefined && named !== only) return undefined;
+    only = named;
+  }
+  return only;
+}

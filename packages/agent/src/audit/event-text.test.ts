@@ -8,12 +8,13 @@ import { anyUnicodeCharacter } from '#testing';
 import type { AuditedCall } from './call.ts';
 import { emptyChain, HashChain, readLink } from './chain.ts';
 import { formatCall, formatCompleteEvent, formatReceivedEvent } from './event-text.ts';
-import { readCall } from './reading/search.ts';
+import { readEvent } from './reading/event.ts';
 
 const at = '2026-01-01T00:00:00.000Z';
 const plain: AuditedCall = {
   entry: 'http',
   weight: 'read',
+  kind: 'read',
   operation: 'job.get',
   capability: 'namespace:read-job',
   object: 'web',
@@ -64,12 +65,12 @@ test('each event is one complete line, whatever the caller sends', () => {
       const line = new HashChain(emptyChain).link(formatReceivedEvent(formatCall('id', call), at));
       assert.equal(line.indexOf('\n'), line.length - 1);
       assert.equal(readLink(line.trimEnd())?.whole, true);
-      assert.equal(readCall(line)?.endpoint.slice(0, 500), endpoint.slice(0, 500));
+      assert.equal(readEvent(line)?.Endpoint?.slice(0, 500), endpoint.slice(0, 500));
     }),
   );
 });
 
 test('a line of another shape does not end the reading of a log', () => {
-  assert.equal(readCall('null'), undefined);
-  assert.equal(readCall('{"event_type":"audit","payload":{"id":"a","auth":null,"request":null}}')?.id, 'a');
+  assert.equal(readEvent('null'), undefined);
+  assert.equal(readEvent('{"event_type":"audit","payload":{"id":"a","auth":null,"request":null}}')?.ID, 'a');
 });

@@ -2,7 +2,7 @@
 // Formats a call as a JSON event in the shape of Nomad's audit log, plus `action`. Fields are an allowlist: a new field
 // of a call is not recorded until it is added here.
 
-import { type AuditedCall, type AuditedOutcome, failureTexts, stages } from './call.ts';
+import { type AuditedCall, type AuditedOutcome, type Decision, failureTexts, stages } from './call.ts';
 import { jobEffectOf } from './operation.ts';
 
 /**
@@ -11,12 +11,17 @@ import { jobEffectOf } from './operation.ts';
  */
 const maxValueLength = 512;
 
+/** Maximum number of policies, roles or permissions in an audit event. Further ones are replaced by `…`. */
+const maxListLength = 64;
+
 const quoted = (value: string): string =>
   JSON.stringify(value.length > maxValueLength ? `${value.slice(0, maxValueLength)}…` : value);
 
 /** `,"name":["a","b"]`, or nothing. */
 function list(name: string, values: readonly string[] | undefined): string {
-  return values === undefined || values.length === 0 ? '' : `,"${name}":[${values.map(quoted).join(',')}]`;
+  if (values === undefined || values.length === 0) return '';
+  const kept = values.length > maxListLength ? [...values.slice(0, maxListLength), '…'] : values;
+  return `,"${name}":[${kept.map(quoted).join(',')}]`;
 }
 const optional = (name: string, value: string | undefined): string =>
   value === undefined || value === '' ? '' : `,"${name}":${quoted(value)}`;
@@ -42,10 +47,12 @@ export function formatCall(id: string, call: AuditedCall): FormattedCall {
   const request =
     `"request":{"id":"${id}","operation":${quoted(call.verb)},"endpoint":${quoted(call.endpoint)}` +
     `,"namespace":{"id":${quoted(call.namespace)}}` +
-    `,"request_meta":{"remote_address":${quoted(caller.address)}${optional('user_agent', caller.userAgent)}}`;
+    `,"request_meta":{"remote_address":${quoted(caller.address)}${optional('user_agent', caller.userAgent)}${optional('relay', caller.relay)}}`;
   const action =
-    `"action":{"name":${quoted(call.operation)},"entry":"${call.entry}"` +
+    `"action":{"name":${quoted(call.operation)},"kind":"${call.kind}","entry":"${call.entry}"` +
     `,"capability":${quoted(call.capability)}${optional('object', call.object)}${optional('job', call.job)}${optional('program', call.program)}${optional('commit', call.commit)}` +
+    optional('object_name', call.objectName) +
+    optional('detail', call.detail) +
     optional('effect', jobEffectOf(call.operation)) +
     (call.purge ? ',"purge":true' : '');
   return { id, middle: `${auth}},${request}},${action}}` };
@@ -58,10 +65,16 @@ export function formatReceivedEvent(call: FormattedCall, at: string): string {
 
 /** Formats the audit event for a completed call, without the closing brace. */
 export function formatCompleteEvent(call: FormattedCall, at: string, outcome: AuditedOutcome): string {
-  const { failure, explanation, status, rights } = outcome;
+  const { failure, explanation, deniedBy, status, rights } = outcome;
   const error = failure === undefined ? '' : `,"error":"${failureTexts[failure]}"`;
-  const response = `"response":{"status_code":"${Number(status)}"${error}${optional('explanation_id', explanation)}${list('rights', rights)}}`;
+  const response = `"response":{"status_code":"${Number(status)}"${error}${optional('denied_by', deniedBy)}${optional('explanation_id', explanation)}${list('rights', rights)}}`;
   return `${head(call, stages.complete, at)},${call.middle},${response}}`;
+}
+
+/** Formats a decision as the audit event of a completed call, without the closing brace. */
+export function formatDecision(id: string, at: string, { call, outcome, count, since }: Decision): string {
+  const repeats = count === undefined ? '' : `,"count":${Number(count)}`;
+  return `${formatCompleteEvent(formatCall(id, call), at, outcome)}${repeats}${optional('since', since)}`;
 }
 
 function head({ id }: FormattedCall, stage: string, at: string): string {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Converts an error into an audit outcome.
 
-import { AppError, type ErrorCode } from '#base';
+import { AppError, type AppErrorOptions, type ErrorCode } from '#base';
 import type { AuditedOutcome } from './call.ts';
 
 /** The messages with which this agent or a server rejects a token. */
@@ -22,9 +22,19 @@ export function failedOutcome(
   const known = error instanceof AppError ? error : undefined;
   const requestId = known?.context['requestId'];
   const own = codeOf[status] ?? (status < 500 ? 'invalid' : (known?.code ?? 'internal'));
+  const rule = known?.context['deniedBy'];
+  // Nomad's status for a job that a policy refuses is 500.
+  const failure = known?.reasonCode === 'rule-refused' ? 'denied' : own;
   return {
     status,
-    failure: badToken.test(text) ? 'unauthenticated' : own,
+    failure: badToken.test(text) ? 'unauthenticated' : failure,
+    ...(typeof rule === 'string' ? { deniedBy: rule } : {}),
     ...(typeof requestId === 'string' ? { explanation: requestId } : {}),
   };
 }
+
+/** Returns the options of an error with which a rule of the cluster refuses a call, so that it is audited as a denial. */
+export const refusedBy = (rule: string): AppErrorOptions => ({
+  reason: 'rule-refused',
+  context: { deniedBy: rule },
+});

@@ -11,6 +11,7 @@ import { maxDenialLogLines, SecurityWatch } from './security-watch.ts';
 const call: AuditedCall = {
   entry: 'http',
   weight: 'write',
+  kind: 'change',
   operation: 'job.register',
   capability: 'submit-job',
   object: 'web',

@@ -19,6 +19,8 @@ export interface SecurityWatchDependencies {
   readonly clock: Clock;
   readonly log: Logger;
   readonly metrics: Metrics;
+  /** Called for each request that the web UI's port or Consul's API denies without the ACL system, which counts its own. */
+  readonly onOwnDenial?: () => void;
 }
 
 /**
@@ -47,19 +49,16 @@ export class SecurityWatch implements Auditor {
       record.end(outcome);
       if (outcome.failure !== undefined) this.#failed(call, record.id, outcome);
     };
-    return {
-      id: record.id,
-      ready: record.ready,
-      about: (subject) => record.about(subject),
-      running: () => record.running?.(),
-      end,
-    };
+    return { id: record.id, ready: record.ready, about: (subject) => record.about(subject), end };
   }
 
-  #failed(call: AuditedCall, id: string, { failure, explanation }: AuditedOutcome): void {
+  #failed(call: AuditedCall, id: string, { status, failure, explanation }: AuditedOutcome): void {
     const { metrics } = this.#dependencies;
     if (call.operation === 'job.register') metrics.incr('nomad.client.job.register_failure');
-    if (failure !== 'denied' && failure !== 'unauthenticated') return;
+    // A job that an admission rule refuses is no attack on the ACL system.
+    if ((failure !== 'denied' || status !== 403) && failure !== 'unauthenticated') return;
+    if (failure === 'denied' && explanation === undefined && call.verb !== 'RPC')
+      this.#dependencies.onOwnDenial?.();
     if (failure === 'denied') metrics.incr('nomad.acl.denied', 1, { capability: call.capability });
     else metrics.incr('nomad.client.acl.auth_failure');
     if (!this.#mayLog()) return;

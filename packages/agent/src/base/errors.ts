@@ -44,6 +44,7 @@ const reasonCodes = [
   'join-token-invalid',
   'label-revoked',
   'node-identity-in-use',
+  'rule-refused',
   'sealing-key-external',
   'secret-in-use',
   'server-silent',

@@ -155,12 +155,13 @@ catalog {
 }
 `;
 
-const auditBlock = `# Every call is recorded in audit/audit.log of the data directory: "serai audit search", "serai audit verify".
+const auditBlock = `# The servers keep the cluster's audit log: "serai audit search". This agent also writes audit/audit.log in its data directory.
 audit {
-  enabled = true
+  enabled  = true
+  requests = "evidence" # "all" adds routine reads to that file
   sink "file" {
     rotate_bytes     = ${auditBytes}
-    rotate_duration  = "168h" # "serai audit posture" needs 30 days of log to find unused permissions
+    rotate_duration  = "168h"
     rotate_max_files = ${auditFiles}
   }
 }

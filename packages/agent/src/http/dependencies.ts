@@ -16,7 +16,7 @@ import type {
   SchedulerWorkersConfig,
   Static,
 } from '@serai/api';
-import type { Auditor } from '#audit';
+import type { Auditor, EvidenceRecorder } from '#audit';
 import type { Clock, Labels, Logger, Metrics, MetricsSnapshot } from '#base';
 import type { CatalogAgent } from '#consul';
 import type { NativeMeshTask } from '#mesh';
@@ -190,6 +190,8 @@ export interface HttpDependencies extends Services {
   /** Verifies a workload identity in a region without ACLs, and throws an AppError if it is invalid. Absent: none is valid. */
   readonly checkTask?: (token: string) => Promise<void>;
   readonly auditor: Auditor;
+  /** Records the requests that reach no server's RPC endpoint. */
+  readonly evidence?: EvidenceRecorder;
   /** Looks up an allocation for the audit log. Only servers can. */
   readonly findAllocation?: (id: string) => Pick<Allocation, 'Namespace' | 'JobID'> | undefined;
   readonly metrics: Metrics;

@@ -415,9 +415,7 @@ test('permissions unused for 30 days and unnecessary management tokens are repor
     ['a', [submit]],
     ['m', [submit]],
   ]);
-  const since = (days: number) => ({ sinceMs: nowMs - days * dayMs, rights, nowMs });
-  assert.deepEqual(unusedPermissionFindings(since(3), { tokens, policies: [rules] }), []);
-  const findings = unusedPermissionFindings(since(40), { tokens, policies: [rules] });
+  const findings = unusedPermissionFindings(rights, { tokens, policies: [rules] });
   assert.deepEqual(
     findings.map(({ Check, Where, What }) => [Check, Where, What]),
     [

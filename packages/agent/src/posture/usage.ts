@@ -3,19 +3,9 @@
 
 import type { PostureFinding } from '@serai/api';
 import { compileAcl, type ParsedPolicy, type PolicyRule, type UsedPermission } from '#acl';
-import { dayMs } from '#base';
 
 /** Number of days of audit log that the security audit needs before it reports an ACL permission as unused. */
 export const usageDays = 30;
-
-/** The permissions that each token used, according to the audit log. */
-interface TokenUsage {
-  /** The start of the log, in Unix milliseconds. */
-  readonly sinceMs: number;
-  /** The permissions used, by accessor ID. */
-  readonly rights: ReadonlyMap<string, readonly UsedPermission[]>;
-  readonly nowMs: number;
-}
 
 /** The ACL tokens of a cluster and the policies that grant their permissions. */
 interface GrantedPermissions {
@@ -27,15 +17,17 @@ interface GrantedPermissions {
   readonly policies: readonly ParsedPolicy[];
 }
 
-/** Finds policy rules that no token used, and management tokens that only did what a client token could. */
+/**
+ * Finds policy rules that no token used, and management tokens that only did what a client token could.
+ * @param rights The permissions that each token has used in the last `usageDays`, by accessor ID.
+ */
 export function unusedPermissionFindings(
-  usage: TokenUsage,
+  rights: ReadonlyMap<string, readonly UsedPermission[]>,
   { tokens, policies }: GrantedPermissions,
 ): readonly PostureFinding[] {
-  if (usage.nowMs - usage.sinceMs < usageDays * dayMs) return [];
   const wide = policies.flatMap(({ name, rules }) => {
     const owners = tokens.filter(({ Policies }) => Policies?.includes(name));
-    const needed = owners.flatMap(({ AccessorID }) => usage.rights.get(AccessorID) ?? []);
+    const needed = owners.flatMap(({ AccessorID }) => rights.get(AccessorID) ?? []);
     const idle = rules.filter((rule) => !rule.grants.has('deny') && !isNeeded(rule, needed));
     const [owner] = owners;
     if (!owner || idle.length === 0) return [];
@@ -51,7 +43,7 @@ export function unusedPermissionFindings(
     ];
   });
   const managing = tokens.flatMap(({ AccessorID, Type }) => {
-    const done = usage.rights.get(AccessorID) ?? [];
+    const done = rights.get(AccessorID) ?? [];
     if (Type !== 'management' || done.length === 0 || done.some(({ on }) => on === 'management')) return [];
     return [
       finding({

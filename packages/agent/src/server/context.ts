@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 // The union of what all features need. Only the composition root (the files at the top of server/) uses it.
 
-import type { Auditor } from '#audit';
+import type { Auditor, EvidenceRecorder } from '#audit';
 import type { AclContext } from './acl/context.ts';
 import type { AllocContext } from './allocs/context.ts';
 import type { ApplyContext } from './apply/context.ts';
+import type { AuditContext } from './audit/context.ts';
 import type { Reauthorizer } from './authz/reauthorizer.ts';
 import type { TokenRateLimiter } from './authz/token-rates.ts';
 import type { BackupContext } from './backup/context.ts';
@@ -36,6 +37,7 @@ export interface ServerContext
   extends AclContext,
     AllocContext,
     ApplyContext,
+    AuditContext,
     BackupContext,
     CatalogContext,
     ClusterContext,
@@ -64,5 +66,6 @@ export interface ServerContext
   readonly reauthorizer: Reauthorizer;
   readonly oldCopy: OldCopy;
   readonly auditor: Auditor;
+  readonly evidence: EvidenceRecorder;
   readonly rates: TokenRateLimiter;
 }

@@ -2,7 +2,7 @@
 // The settings and services that the agent passes to a server.
 
 import type { AgentFacts, AgentTlsStatus } from '@serai/api';
-import type { Auditor, LoggedCall } from '#audit';
+import type { Auditor, ServerEvidence } from '#audit';
 import type { Clock, Conditions, Logger, Metrics, Random } from '#base';
 import type { Engine } from '#engine';
 import type { BlobFiles } from '#images';
@@ -79,8 +79,6 @@ export interface ServerDependencies {
   readonly checkState?: (tables: TableSet, origin: 'stored' | 'snapshot') => void;
   /** For tests: lower limits make a small cluster pack its allocations. */
   readonly allocLimits?: AllocLimits | undefined;
-  /** Returns the agent's recent calls, newest first. */
-  readonly recentCalls?: () => readonly LoggedCall[];
   /** The agent's logs and profiles. */
   readonly diagnostics?: AgentDiagnostics;
   /** The agent's conditions, which the server adds to and publishes. By default it has its own. */
@@ -97,6 +95,8 @@ export interface ServerDependencies {
   readonly backupTools?: BackupTools;
   /** Replaces the kinds of operation, so that tests can interrupt their steps. */
   readonly operationKinds?: OperationContext['operationKinds'];
-  /** The audit log for calls from other machines. */
+  /** The agent's own audit sinks. */
   readonly auditor?: Auditor;
+  /** This server's part of the cluster's audit log. */
+  readonly serverEvidence?: ServerEvidence | undefined;
 }

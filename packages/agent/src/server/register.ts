@@ -12,7 +12,8 @@ import { clientForwardEndpoints, clientForwardStreams } from './allocs/client-fo
 import { dependencyEndpoint } from './allocs/dependency-endpoint.ts';
 import { gitSourceEndpoints } from './apply/git-endpoints.ts';
 import { applyEndpoint } from './apply/run.ts';
-import { auditDeniedCall, withAudit } from './authz/audit-calls.ts';
+import { auditEndpoints } from './audit/endpoints.ts';
+import { auditDeniedCall, withAudit, withSource } from './authz/audit-calls.ts';
 import { AccessGuard } from './authz/guard.ts';
 import type { IncomingCall } from './authz/incoming-call.ts';
 import { nodeSecretError, peerCertificateError } from './authz/peer-access.ts';
@@ -95,6 +96,7 @@ export function serverEndpoints(context: ServerContext): readonly Endpoint[] {
     ...quotaEndpoints(context),
     ...sentinelEndpoints(context),
     ...postureEndpoints(context),
+    ...auditEndpoints(context),
     ...overviewEndpoints(context),
     ...rebalanceEndpoints(context),
     ...usageEndpoints(context),
@@ -181,7 +183,7 @@ export function registerEndpoints(router: Router, context: ServerContext): void 
           ? await withNodeSecret(context, { method, request, signal: rpc.signal })
           : request;
         const sent = { method, args: withCatalogRegion(context, method, given), rpc };
-        const args = withoutStaleSecrets(sent, () => guardOf(context, sent));
+        const args = admittedArgs(context, sent);
         const of = { method, args, rpc };
         checkPeer(context, of);
         const answer = async (guard: AccessGuard): Promise<unknown> => {
@@ -196,7 +198,7 @@ export function registerEndpoints(router: Router, context: ServerContext): void 
           return reply;
         };
         return (await context.servers.dispatch(of, () =>
-          withAudit(context.auditor, { ...of, guard: guardOf(context, of), sources: context }, answer),
+          withAudit(context, { ...of, guard: guardOf(context, of) }, answer),
         )) as ReplyOf<RpcMethod>;
       } finally {
         context.metrics.sample(metric, context.clock.monotonicMs() - startMs);
@@ -207,10 +209,10 @@ export function registerEndpoints(router: Router, context: ServerContext): void 
     router.handleStream(method, async (request, stream, rpc) => {
       if (context.oldCopy.isInUse) await context.oldCopy.admit(method, rpc.signal);
       const sent = { method, args: request, rpc };
-      const args = withoutStaleSecrets(sent, () => guardOf(context, sent));
+      const args = admittedArgs(context, sent);
       const of = { method, args, rpc };
       checkPeer(context, of);
-      const answer = async (guard: AccessGuard, running?: () => void): Promise<void> => {
+      const answer = async (guard: AccessGuard, running: Running): Promise<void> => {
         guard.enter();
         context.rates.check(of, guard);
         await context.reauthorizer.run(guard, rpc.signal, async (signal) => {
@@ -218,11 +220,20 @@ export function registerEndpoints(router: Router, context: ServerContext): void 
         });
       };
       await context.servers.dispatchStream({ ...of, stream }, () =>
-        withAudit(context.auditor, { ...of, guard: guardOf(context, of), sources: context }, answer),
+        withAudit(context, { ...of, guard: guardOf(context, of) }, answer),
       );
     });
   }
 }
+
+/** Returns a call's arguments without what its caller may not decide: a stale read of a secret, and its own source. */
+function admittedArgs<Args>(context: ServerContext, call: IncomingCall & { readonly args: Args }): Args {
+  const args = withoutStaleSecrets<Args>(call, () => guardOf(context, call));
+  return withSource(call, args, isFromServer(context, call));
+}
+
+const isFromServer = (context: ServerContext, { rpc }: IncomingCall): boolean =>
+  rpc.peer !== undefined && context.verifyNames() && hasRole(rpc.peer, 'server', context.options.region);
 
 function guardOf(context: ServerContext, { method, args, rpc }: IncomingCall): AccessGuard {
   const {
@@ -237,8 +248,7 @@ function guardOf(context: ServerContext, { method, args, rpc }: IncomingCall): A
   };
   // The caller of a catalog read for a task is that task, not the agent whose default token accompanies it.
   const token = (typeof Task === 'object' && Task?.Identity) || AuthToken;
-  const { region } = context.options;
-  const fromServer = rpc.peer !== undefined && context.verifyNames() && hasRole(rpc.peer, 'server', region);
+  const fromServer = isFromServer(context, { method, args, rpc });
   const namespace = namespaceOf({ Namespace });
   return new AccessGuard({ method, token, namespace, rpc, fromServer }, context);
 }
@@ -248,13 +258,14 @@ function waits(args: unknown): boolean {
   return ((args as { MinQueryIndex?: number }).MinQueryIndex ?? 0) > 0;
 }
 
-/** Wraps a stream so that no frame is sent before the handler has checked permissions. */
-function guardedStream(stream: RpcStream, guard: AccessGuard, running?: () => void): RpcStream {
+type Running = () => Promise<void> | undefined;
+
+/** Wraps a stream so that no frame is sent before the handler has checked permissions, and the call is recorded. */
+function guardedStream(stream: RpcStream, guard: AccessGuard, running: Running): RpcStream {
   return {
     send: (frame) => {
       guard.leave();
-      running?.();
-      return stream.send(frame);
+      return running()?.then(() => stream.send(frame)) ?? stream.send(frame);
     },
     frames: () => stream.frames(),
     close: () => stream.close(),
@@ -272,9 +283,9 @@ export function registerJoin(router: Router, context: ServerContext): void {
       try {
         // A joining agent may not know the region yet.
         if ((args as { Region?: string }).Region !== '') checkRegion(context, args);
-        const of = { method, args, rpc };
+        const of = { method, args: withSource({ method, rpc }, args, false), rpc };
         const answer = async (guard: AccessGuard): Promise<unknown> => handler(args, { ...rpc, guard });
-        const local = () => withAudit(context.auditor, { ...of, guard: guardOf(context, of) }, answer);
+        const local = () => withAudit(context, { ...of, guard: guardOf(context, of) }, answer);
         return (await (method.access.place === 'here'
           ? local()
           : context.servers.atLeader(of, local))) as ReplyOf<RpcMethod>;
@@ -294,7 +305,7 @@ function checkPeer(context: ServerContext, call: IncomingCall): void {
     remote: call.rpc.remoteAddress,
     reason: denial.message,
   });
-  auditDeniedCall(context.auditor, call, denial);
+  auditDeniedCall(context, call, denial);
   throw denial;
 }
 

@@ -3,7 +3,7 @@
 
 import type { Evaluation } from '@serai/api';
 import { managementAcl } from '#acl';
-import { noAuditor } from '#audit';
+import { noAuditor, noEvidence } from '#audit';
 import { type AppError, Conditions, isHostUp, Lifecycle, type Logger } from '#base';
 import { isShared } from '#engine';
 import {
@@ -18,6 +18,7 @@ import {
 import type { NodeIntroduction } from '#secrets';
 import { findCertSubject, StateStore, WriteLoop } from '#state';
 import { VaultClusters, vaultSigner } from '#vault';
+import { AuditReplica } from './audit/replica.ts';
 import { type AgentRequest, authorizeAgentRequest, awaitNewToken } from './authz/authorize.ts';
 import { RegionAuthorizer } from './authz/authorizer.ts';
 import { DenialLog } from './authz/denials.ts';
@@ -28,7 +29,7 @@ import { TokenRateLimiter } from './authz/token-rates.ts';
 import { Leadership } from './cluster/leadership/leadership.ts';
 import { SelfCheck } from './cluster/leadership/self-check.ts';
 import { OldCopy } from './cluster/old-copy.ts';
-import { gossipPeers, noPeers } from './cluster/peers.ts';
+import { gossipPeers, noPeers, type Peers } from './cluster/peers.ts';
 import { noLeaderError } from './cluster/read-index.ts';
 import { RegionServers } from './cluster/region-servers.ts';
 import { ServerCalls } from './cluster/server-calls.ts';
@@ -178,6 +179,7 @@ export class Server {
     await this.#parts.start('server reports', serverReports);
     await this.#parts.start('direct notifications', new DirectNotifier(this.#context));
     await this.#parts.start('image files', images);
+    await this.#parts.start('audit copies', this.#context.auditReplica);
     this.#parts.onStop('leadership', () => this.#leadership.stop());
     await this.#leadership.start({ hasQuorum: !stored.isStale });
   }
@@ -240,7 +242,7 @@ export class Server {
     const tools = { clock, random, metrics, mayResume: awaitsItsNode };
     const keyring = new Keyring(options.keyring, { ...tools, store, writes, log: log.child('keyring') });
     const { catalogAcl = catalogAclDefaults(options) } = options;
-    const { auditor = noAuditor } = this.#deps;
+    const audit = this.#auditServices({ peers, servers, calls });
     return {
       options,
       engine,
@@ -251,7 +253,7 @@ export class Server {
       vaults: this.#makeVaults(log.child('vault')),
       joins: new JoinLimiter({ clock }),
       ingressNodes: new IngressNodes(clock),
-      meshReports: new MeshReports({ store, clock, auditor }),
+      meshReports: new MeshReports({ store, clock, ...audit }),
       networkFeed: new NetworkFeed(store, this.#deps),
       broker: this.#makeBroker(store),
       blocked: new BlockedEvals((evaluations) => this.#leader.onUnblock(evaluations)),
@@ -262,7 +264,7 @@ export class Server {
       catalogTokenResolver: new CatalogTokenResolver(catalogAcl, { store, clock, authorizer, keyring }),
       reauthorizer: new Reauthorizer({ authorizer, clock }),
       denials: new DenialLog({ clock, random }),
-      auditor,
+      ...audit,
       rates: new TokenRateLimiter(options.limits.rates, { clock, metrics }),
       nodes,
       calls,
@@ -282,6 +284,23 @@ export class Server {
       collectAll: () => this.#leader.collectAll(),
       self: () => this.localCaller(),
       syncGitSource: (name, signal) => this.#leader.gitSources.sync(name, signal),
+    };
+  }
+
+  /** Creates the services that record this server's calls, and copy the other servers' events. */
+  #auditServices(cluster: {
+    readonly peers: Peers;
+    readonly servers: RegionServers;
+    readonly calls: ServerCalls;
+  }) {
+    const { auditor = noAuditor, serverEvidence, clock } = this.#deps;
+    const { region } = this.#options;
+    const log = this.#log.child('audit');
+    return {
+      auditor,
+      serverEvidence,
+      evidence: serverEvidence?.recorder ?? noEvidence,
+      auditReplica: new AuditReplica({ ...cluster, evidence: serverEvidence?.log, region, clock, log }),
     };
   }
 
@@ -326,7 +345,6 @@ export class Server {
       agentFacts,
       rebootMachine,
       checkState,
-      recentCalls,
       diagnostics,
       readGitSource,
       probeHost = isHostUp,
@@ -343,7 +361,6 @@ export class Server {
       agentFacts,
       rebootMachine,
       checkState,
-      recentCalls,
       diagnostics,
     };
   }

@@ -31,6 +31,7 @@ export * from './mock-service.ts';
 export { decodeNodes, encodeNodes, type MsgpackNode } from './msgpack-node.ts';
 export * from './network-state.ts';
 export * from './pki-server.ts';
+export { RecordedEvidence } from './recorded-evidence.ts';
 export * from './register-history.ts';
 export * from './repetitions.ts';
 export * from './restored-cluster.ts';

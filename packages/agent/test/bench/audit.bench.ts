@@ -11,6 +11,7 @@ import { nullLogger, nullMetrics, systemClock, systemRandom } from '#base';
 const call: AuditedCall = {
   entry: 'http',
   weight: 'read',
+  kind: 'read',
   operation: 'job.get',
   capability: 'namespace:read-job',
   object: 'web',

@@ -10,9 +10,9 @@ import { type IncomingMessage, request as plainRequest } from 'node:http';
 import { request as secureRequest } from 'node:https';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { type Route, routes } from '@serai/api';
+import { type AuditEvent, type Route, routes } from '@serai/api';
 import { WebSocket } from 'ws';
-import { type LoggedCall, readCall } from '#audit';
+import { readEvent } from '#audit';
 import { consulApi, nomadApi } from '#http';
 import { eventually, type Result, runProgram, waitTimeoutMs } from './stage/program.ts';
 import { type AllocFacts, Stage } from './stage/stage.ts';
@@ -90,10 +90,10 @@ class Cluster {
   }
 
   /** Returns the newest log line of each matching call, once there are `count` of them. */
-  audited(count: number, matches: (call: LoggedCall) => boolean): Promise<LoggedCall[]> {
+  audited(count: number, matches: (call: AuditEvent) => boolean): Promise<AuditEvent[]> {
     return eventually(`${count} audit records`, waitTimeoutMs, () => {
       const lines = readFileSync(join(this.data, 'audit', 'audit.log'), 'utf8').split('\n');
-      const calls = new Map(lines.flatMap((line) => readCall(line) ?? []).map((call) => [call.id, call]));
+      const calls = new Map(lines.flatMap((line) => readEvent(line) ?? []).map((call) => [call.ID, call]));
       const found = [...calls.values()].filter(matches);
       return found.length >= count ? found : undefined;
     });
@@ -309,15 +309,15 @@ async function catalogToken(cluster: Cluster): Promise<void> {
   });
   const token = await cluster.put<Token>('catalog', '/v1/acl/token', { Policies: [{ Name: 'app' }] });
   await cluster.http('catalog', `PUT /v1/kv/app/a?token=${token.SecretID}`, '', 'one');
-  const [write] = await cluster.audited(1, ({ endpoint }) => endpoint === '/v1/kv/app/a');
-  assert.equal(write?.accessorId, token.AccessorID);
+  const [write] = await cluster.audited(1, ({ Endpoint }) => Endpoint === '/v1/kv/app/a');
+  assert.equal(write?.AccessorID, token.AccessorID);
 
   let reads = 0;
   const watch = async (meanwhile: () => Promise<unknown>): Promise<Response> => {
     const { index } = await cluster.http('catalog', 'GET /v1/kv/app/a', token.SecretID);
     const waiting = cluster.http('catalog', `GET /v1/kv/app/a?raw&index=${index}`, token.SecretID);
     reads += 2;
-    await cluster.audited(reads, ({ endpoint, verb }) => endpoint === '/v1/kv/app/a' && verb === 'GET');
+    await cluster.audited(reads, ({ Endpoint, Verb }) => Endpoint === '/v1/kv/app/a' && Verb === 'GET');
     await meanwhile();
     await cluster.put('catalog', '/v1/kv/app/a', `value ${reads}`);
     return await waiting;
@@ -424,21 +424,35 @@ async function execSessions(cluster: Cluster): Promise<void> {
     socket.send(JSON.stringify({ version: 1, auth_token: SecretID }));
     return await once(socket, 'close');
   };
-  const recent = async (): Promise<{ Operation: string; Status: number; Object: string }[]> => {
-    const { text } = await cluster.http('browser', `GET ${routes.overview.calls.path}`, cluster.root);
+  const shells = async (): Promise<AuditEvent[]> => {
+    const { text } = await cluster.http(
+      'browser',
+      `GET ${routes.audit.search.path}?kind=shell`,
+      cluster.root,
+    );
     return JSON.parse(text).Calls;
   };
   await session(reader);
   const closed = session(admin);
   const running = await eventually('a running session', waitTimeoutMs, async () =>
-    (await recent()).find(({ Status }) => Status === 0),
+    (await shells()).find(({ Status }) => Status === 200),
   );
-  assert.equal(running.Object, `${alloc?.ID} (job web: /bin/sleep)`);
+  assert.deepEqual([running.Object, running.Job, running.Program], [alloc?.ID, 'web', '/bin/sleep']);
   await cluster.http('browser', `DELETE /v1/acl/token/${admin.AccessorID}`, cluster.root);
   await closed;
-  const calls = await cluster.audited(2, ({ object, status }) => object === alloc?.ID && status > 0);
+  const calls = await cluster.audited(2, ({ Object: id, Status }) => id === alloc?.ID && Status > 0);
   assert.deepEqual(
-    calls.map((call) => [call.name, call.status, call.job, call.program, call.address.startsWith('127.')]),
+    (await shells()).map(({ TokenName, Status }) => `${TokenName} ${Status}`),
+    ['admin 200', 'reader 403'],
+  );
+  assert.deepEqual(
+    calls.map((call) => [
+      call.TokenName,
+      call.Status,
+      call.Job,
+      call.Program,
+      call.Address.startsWith('127.'),
+    ]),
     [
       ['reader', 403, 'web', '/bin/sleep', true],
       ['admin', 101, 'web', '/bin/sleep', true],

@@ -1,31 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// Recent writes, denials and secret reads, with their caller and time. Not in Nomad.
+// Recent changes and merged task logs. Not in Nomad.
 
-import { bool, int, list, opt, type Static, str, struct, time } from '../schema.ts';
-
-/** A recent API call, as recorded in the audit log. */
-export const RecentCall = struct('RecentCall', {
-  ID: str,
-  Time: time,
-  /** `job.register` */
-  Operation: str,
-  /** Set if a `job.deregister` call purged the job. */
-  Purge: opt(bool),
-  Object: str,
-  Namespace: str,
-  AccessorID: str,
-  TokenName: str,
-  Address: str,
-  Status: int,
-  /** '' when it succeeded */
-  Error: str,
-  /** The ID with which `acl explain` shows why the request was denied. */
-  ExplanationID: str,
-  /** The agent that received the request. */
-  Agent: str,
-});
-/** A recent API call, as recorded in the audit log. */
-export interface RecentCall extends Static<typeof RecentCall> {}
+import { type Static, str, struct, time } from '../schema.ts';
 
 /** One entry in a region's list of recent changes: what changed, who changed it and when. */
 export const Change = struct('Change', {
@@ -45,14 +21,6 @@ export const Change = struct('Change', {
 });
 /** One entry in a region's list of recent changes: what changed, who changed it and when. */
 export interface Change extends Static<typeof Change> {}
-
-/** The recent API calls from the audit log that the servers keep in memory, and the servers that did not respond. */
-export const RecentCalls = struct('RecentCalls', {
-  /** Newest first. */
-  Calls: list(RecentCall),
-  /** The servers that did not respond. */
-  Silent: list(str),
-});
 
 /** One line of a job's merged logs. `{}` is a heartbeat. */
 export const JobLogLine = struct('JobLogLine', {

@@ -2,7 +2,7 @@
 // Overview routes, each of which summarizes one aspect of the region in a single response.
 
 import { Attention } from '../objects/attention.ts';
-import { Change, RecentCalls } from '../objects/changes.ts';
+import { Change } from '../objects/changes.ts';
 import { NodeMap } from '../objects/fleet-map.ts';
 import { ChangeImpact, Impact, ProposedChange } from '../objects/impact.ts';
 import { JobLaunchTimes, JobOverviewPage } from '../objects/job-overview.ts';
@@ -22,7 +22,6 @@ import {
   Overview_Features,
   Overview_Impact,
   Overview_NodeMap,
-  Overview_RecentCalls,
 } from '../rpc/overview.ts';
 import { list, str } from '../schema.ts';
 import { route, routeGroup } from './declare.ts';
@@ -141,21 +140,6 @@ export const overviewRoutes = routeGroup('overview', {
       JobID: query.job ?? '',
     }),
     result: (reply) => reply.Changes ?? [],
-  }),
-  /** Serai extension: returns the recent audit log entries that the servers retain. */
-  calls: forward({
-    by: Overview_RecentCalls,
-    path: '/v1/operator/calls',
-    query: { operation: text, outcome: text, accessor: text, since: time },
-    response: json(RecentCalls),
-    security: { rate: 'expensive' },
-    args: ({ query }) => ({
-      Operation: query.operation ?? '',
-      Outcome: query.outcome ?? '',
-      Accessor: query.accessor ?? '',
-      Since: query.since ?? 0,
-    }),
-    result: (reply) => found(reply.Recent, 'audit report not found'),
   }),
   /** Serai extension: searches a job's task logs on all nodes, including those of garbage-collected allocations. */
   searchLogs: route({

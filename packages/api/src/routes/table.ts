@@ -7,6 +7,7 @@ import { aclSessionRoutes } from './acl-sessions.ts';
 import { agentRoutes, statusRoutes, systemRoutes } from './agent.ts';
 import { allocationRoutes, deploymentRoutes, evaluationRoutes } from './allocations.ts';
 import { applyRoutes, gitSourceRoutes } from './apply.ts';
+import { auditRoutes } from './audit.ts';
 import { backupRoutes } from './backup.ts';
 import { catalogRoutes } from './catalog.ts';
 import { clientRoutes, fsRoutes } from './client.ts';
@@ -68,6 +69,7 @@ export const routes = {
   network: networkRoutes,
   notify: notifyRoutes,
   apply: applyRoutes,
+  audit: auditRoutes,
   gitSources: gitSourceRoutes,
   images: imageRoutes,
   volumes: volumeRoutes,

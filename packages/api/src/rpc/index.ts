@@ -14,6 +14,7 @@ export * from './agent.ts';
 export * from './agent-tls.ts';
 export * from './alloc.ts';
 export * from './apply.ts';
+export * from './audit.ts';
 export * from './backup.ts';
 export * from './catalog.ts';
 export * from './catalog-acl.ts';

@@ -2,7 +2,33 @@
 // How an RPC method is declared, and the fields that nearly all requests and replies share.
 
 import type { Access } from '../permissions/access.ts';
-import { bool, duration, int, opt, type Schema, type Static, str, struct, uint } from '../schema.ts';
+import { bool, duration, int, opt, ptr, type Schema, type Static, str, struct, uint } from '../schema.ts';
+
+/**
+ * Serai only: where a call came from, for the audit log of the server that authorizes it. The agent that took the request
+ * fills it in, and servers pass it on.
+ */
+export const CallSource = struct(
+  'CallSource',
+  {
+    Address: str,
+    UserAgent: str,
+    /** The name and holder of the caller's certificate. */
+    Certificate: str,
+    Holder: str,
+    /** The method, path, operation and object of the HTTP request. */
+    Verb: str,
+    Endpoint: str,
+    Operation: str,
+    Object: str,
+    /** The commit that a Git source applies with this call. */
+    Commit: str,
+    /** The agent that passed the call on, unless it is a server of the region. Only the receiving server sets it. */
+    Relay: str,
+  },
+  { omitEmpty: true },
+);
+export interface CallSource extends Static<typeof CallSource> {}
 
 /**
  * The schema fields common to all read RPC requests (Nomad's QueryOptions). Region is required. A MinQueryIndex above 0
@@ -23,6 +49,7 @@ export const queryOptions = {
   Reverse: bool,
   Forwarded: bool,
   PassedOn: opt(bool),
+  Via: opt(ptr(CallSource)),
 } as const;
 
 /** The schema fields common to all write RPC requests (Nomad's WriteRequest). */
@@ -33,6 +60,7 @@ export const writeRequest = {
   IdempotencyToken: str,
   Forwarded: bool,
   PassedOn: opt(bool),
+  Via: opt(ptr(CallSource)),
 } as const;
 
 /**

@@ -2,7 +2,8 @@
 // Overview.*: summaries of a region, each in a single reply.
 
 import { Attention } from '../objects/attention.ts';
-import { Change, RecentCall, RecentCalls } from '../objects/changes.ts';
+import { AuditEvent } from '../objects/audit.ts';
+import { Change } from '../objects/changes.ts';
 import { NodeMap } from '../objects/fleet-map.ts';
 import { ChangeImpact, changeFields, Impact } from '../objects/impact.ts';
 import { JobLaunchTimes, JobOverviewPage } from '../objects/job-overview.ts';
@@ -96,28 +97,12 @@ export const Overview_Changes = method('Overview.Changes', readsShared('by_kind'
 });
 
 /**
- * RPC that lists recent API calls from the audit records in the servers' memory. Operation is a pattern such as
- * `job.*`, Outcome is ok, denied or failed, Accessor is a token accessor ID or its prefix, and Since is in Unix
- * nanoseconds.
- */
-export const Overview_RecentCalls = method('Overview.RecentCalls', readsShared('management', 'list'), {
-  request: struct('RecentCallsRequest', {
-    Operation: str,
-    Outcome: str,
-    Accessor: str,
-    Since: int,
-    ...queryOptions,
-  }),
-  reply: struct('RecentCallsResponse', { Recent: ptr(RecentCalls), ...queryMeta }),
-});
-
-/**
- * RPC that returns the recent audited API calls in one server's memory, so that another server can merge them into a
+ * RPC that returns the recent changes in one server's memory, so that another server can merge them into a
  * list for the region.
  */
 export const Overview_ServerCalls = method('Overview.ServerCalls', here(betweenServers), {
   request: GenericRequest,
-  reply: struct('ServerCallsResponse', { Calls: list(RecentCall), ...queryMeta }),
+  reply: struct('ServerCallsResponse', { Calls: list(AuditEvent), ...queryMeta }),
 });
 
 /** RPC that previews what deleting or writing an object would remove, leave behind or weaken. */

@@ -226,18 +226,18 @@ export const joinStrings = {
 /** UI strings of the audit log page. */
 export const auditStrings = {
   title: pageTitles.audit,
-  all: 'All',
   find: 'Name, object or address',
+  user: 'Exact user name',
   presets: {
-    '': 'Main events',
+    '': 'All events',
     refused: 'Denied',
     shells: 'Shells',
     secrets: 'Secret reads',
-    rights: 'Permission changes',
-    all: 'Everything',
+    rights: 'Permission changes and logins',
+    reads: 'Routine reads',
   },
   since: 'Since',
-  durations: { '1h': '1 hour', '24h': '1 day', '168h': '7 days' },
+  durations: { '1h': '1 hour', '24h': '1 day', '168h': '7 days', '720h': '30 days', all: 'Whole log' },
   columns: {
     time: 'Time',
     actor: 'Actor',
@@ -247,13 +247,17 @@ export const auditStrings = {
     address: 'From',
   },
   none: 'No matching events',
-  noneHint: 'This page shows recent requests only. To search the complete log files, run: serai audit search',
-  unresponsive: (names: string): string => `These servers did not respond: ${names}`,
+  noneHint: 'Try a longer period, or fewer filters.',
+  covers: (servers: readonly string[]): string =>
+    `Searched ${pluralize(servers.length, 'server')} (${servers.join(', ')}). The period began`,
+  incomplete: (server: string): string => `This list lacks events${server && ` of ${server}`}`,
+  from: 'from',
+  until: 'until',
   ok: 'succeeded',
-  running: 'running',
   anonymous: 'anonymous',
-  times: (count: number): string => pluralize(count, 'time'),
-  more: (count: number): string => `Show ${count} more`,
+  repeats: (count: number): string => `repeated ${pluralize(count, 'more time')}`,
+  older: 'Show older events',
+  refresh: 'Refresh',
   why: 'Why was this denied?',
   id: 'ID of a denied request',
   explain: 'Explain',
@@ -262,6 +266,8 @@ export const auditStrings = {
   noRule: 'no matching rule',
   remedy: 'A policy that would allow it',
   export: 'Export',
+  exported: (count: number): string => `Exported ${pluralize(count, 'event')}`,
+  incompleteExport: 'The export lacks a server or a period.',
 } as const;
 
 /** UI strings of the pages that list and edit Nomad variables. */

@@ -10,26 +10,16 @@ import {
   Machine_RebootAgent,
   Posture_Agent,
 } from '@serai/api';
-import {
-  type AuditLog,
-  type Auditor,
-  type LoggedCall,
-  lastLines,
-  noAuditor,
-  RecentCalls,
-  SecurityWatch,
-} from '#audit';
 import { AppError, must, Notifier, splitHostPort, TaskSet } from '#base';
 import { type AgentPort, tlsReport } from '#certs';
 import type { Client, StopReason } from '#client';
 import { DirectoryLock, nodeDisk } from '#engine';
-import type { Authenticator, HttpDependencies, HttpServer } from '#http';
+import type { Authenticator, HttpServer } from '#http';
 import { Router, type RpcCaller } from '#rpc';
 import { LogFile } from '#runtime';
 import type { Server } from '#server';
 import { loadServerId, prepareDataDirectory } from '#storage';
 import { agentInfo } from '../agent-info.ts';
-import { makeAuditLog } from '../audit-trail.ts';
 import { ClientAuthenticator, ServerAuthenticator, withMigrationTokens } from '../auth/authenticator.ts';
 import { TaskTokenVerifier } from '../auth/task-tokens.ts';
 import { type RunningCatalog, startCatalogAgent } from '../consul/catalog-agent.ts';
@@ -42,6 +32,7 @@ import { gossipApi } from '../servers/gossip-api.ts';
 import { type ServerSide, type ServerSideDependencies, startServerSide } from '../servers/server-side.ts';
 import type { AgentBase } from './agent-base.ts';
 import { startAutoJoin } from './auto-join.ts';
+import { type Audit, startAudit, startClientEvidence } from './build-audit.ts';
 import { localCaller, rememberServers, startClient } from './build-client.ts';
 import { type AgentTlsParts, type StartOptions, startTls } from './certificates.ts';
 import { HttpPorts } from './http-ports.ts';
@@ -93,7 +84,7 @@ export async function buildAgent(
   const late: Late = { catalogStarted: new Notifier() };
   openLogFile(base);
   await openDataDirectory(base);
-  const audit = await startAudit(base);
+  const audit = await startAudit(base, late);
   const autoJoin = await startAutoJoin(base);
   late.remembered = await rememberServers(base);
   const initial = new Set([...options.servers, ...autoJoin.servers, ...(late.remembered?.addresses ?? [])]);
@@ -127,6 +118,7 @@ export async function buildAgent(
   // Never fall back to plain HTTP when HTTPS is configured.
   if (options.tls.http && !tls.store.http)
     throw new AppError('internal', 'there is no certificate for HTTPS');
+  const evidence = audit.serverEvidence?.recorder ?? (await startClientEvidence(base, { rpc, client }));
   const catalog = await startCatalog(base, { rpc, client, server: side?.server }, late);
   const ports = new HttpPorts();
   const parts = { tls, client, drivers: late.drivers, server: side?.server, catalog, ports };
@@ -151,7 +143,9 @@ export async function buildAgent(
     convertCompose,
     authenticator: withMigrationTokens(authenticatorOf(base, rpc, late), client),
     checkTask: new TaskTokenVerifier(options.region, { rpc, clock }).check,
-    ...requestAuditing(audit, side?.server),
+    auditor: audit.auditor,
+    evidence,
+    findAllocation: (id) => side?.server.context.store.snapshot().alloc(id),
     clock,
     log: base.hub.logger('http'),
     metrics: base.metrics,
@@ -233,14 +227,6 @@ function ownHandlers(
   return { tlsStatus, agentFacts: facts, rebootMachine: (bootId) => rebootOnce(rebooter, bootId) };
 }
 
-/** What the HTTP ports need to write their audit records. */
-function requestAuditing(
-  { auditor }: Audit,
-  server: Server | undefined,
-): Pick<HttpDependencies, 'auditor' | 'findAllocation'> {
-  return { auditor, findAllocation: (id) => server?.context.store.snapshot().alloc(id) };
-}
-
 async function startCatalog(
   base: AgentBase,
   of: { readonly rpc: RpcCaller; readonly client: Client | undefined; readonly server: Server | undefined },
@@ -286,37 +272,9 @@ async function openDataDirectory({ options, lifecycle }: AgentBase): Promise<voi
   checkRecordedProtections(options);
 }
 
-interface Audit {
-  readonly auditor: Auditor;
-  readonly auditLog: AuditLog | undefined;
-  readonly recentCalls: () => readonly LoggedCall[];
-}
-
-/** Starts before everything that serves requests, so that it stops after them. */
-async function startAudit({ options, hub, clock, random, metrics, lifecycle }: AgentBase): Promise<Audit> {
-  const { audit, name, dataDir } = options;
-  const watch = { clock, log: hub.logger('security'), metrics };
-  const remembering = (auditor: Auditor): RecentCalls =>
-    new RecentCalls({ auditor: new SecurityWatch({ auditor, ...watch }), clock });
-  if (!audit) {
-    const auditor = remembering(noAuditor);
-    return { auditor, auditLog: undefined, recentCalls: () => auditor.calls };
-  }
-  const log = makeAuditLog(
-    audit,
-    { agent: name, dataDir },
-    { clock, random, metrics, log: hub.logger('audit') },
-  );
-  await lifecycle.start('audit log', log);
-  const auditor = remembering(log);
-  const file = options.server && audit.sinks.find(({ type }) => type === 'file');
-  if (file) auditor.load(await lastLines(file.path));
-  return { auditor, auditLog: log, recentCalls: () => auditor.calls };
-}
-
 async function startServer(
   base: AgentBase,
-  { auditor, auditLog, ...shared }: Audit & OwnHandlers & Pick<ServerSideDependencies, 'tls' | 'onGossip'>,
+  { auditLog, ...shared }: Audit & OwnHandlers & Pick<ServerSideDependencies, 'tls' | 'onGossip'>,
   { restart, signal = new AbortController().signal }: AgentHooks & StartOptions,
 ): Promise<ServerSide | undefined> {
   const { options, hub, random } = base;
@@ -333,9 +291,6 @@ async function startServer(
       onNewAddress: () => restart('address'),
       onRemoved: () => restart('removed'),
       signal,
-      auditor,
-      auditError: () => auditLog?.failureMessage,
-      onAuditFailure: (listener) => auditLog?.onFailure(listener),
     },
   );
 }

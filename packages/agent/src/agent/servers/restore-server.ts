@@ -2,10 +2,11 @@
 // Fills an empty data directory with a backup of the cluster state, so that a server can start from it.
 
 import { createReadStream, existsSync } from 'node:fs';
-import { readdir, readFile, rename, rm, stat } from 'node:fs/promises';
+import { mkdir, readdir, readFile, rename, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { decode, type Node } from '@serai/api';
+import { evidenceDirectory, markUnrecorded } from '#audit';
 import {
   imagesDirectory,
   RecoveryManifest,
@@ -121,10 +122,15 @@ export async function restoreServer(
   } finally {
     await engine.close();
   }
-  const images = join(download, imagesDirectory);
-  if (existsSync(images)) {
-    await syncTree(new SafeDir(download), imagesDirectory);
-    await rename(images, join(directory, imagesDirectory));
+  // A backup without an audit log says nothing about any earlier time.
+  const hasEvidence = existsSync(join(download, evidenceDirectory));
+  await mkdir(join(download, evidenceDirectory), { recursive: true, mode: 0o700 });
+  await markUnrecorded(join(download, evidenceDirectory), hasEvidence ? snapshot.timeMs : 0);
+  for (const name of [imagesDirectory, evidenceDirectory].filter((each) =>
+    existsSync(join(download, each)),
+  )) {
+    await syncTree(new SafeDir(download), name);
+    await rename(join(download, name), join(directory, name));
     await syncDirectory(directory);
   }
   await rm(download, { recursive: true, force: true });

@@ -6,7 +6,7 @@ import { existsSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
 import type { AgentFacts, AgentTlsStatus } from '@serai/api';
-import type { Auditor, LoggedCall } from '#audit';
+import type { Auditor, ServerEvidence } from '#audit';
 import { imagesDirectory, Restic } from '#backup';
 import {
   AppError,
@@ -78,7 +78,7 @@ export interface ServerSideDependencies {
   readonly tlsStatus: (signal: AbortSignal) => Promise<AgentTlsStatus>;
   readonly agentFacts: (signal: AbortSignal) => Promise<AgentFacts>;
   readonly rebootMachine: (bootId: string) => Promise<string>;
-  readonly recentCalls: () => readonly LoggedCall[];
+  readonly serverEvidence: ServerEvidence | undefined;
   readonly auditor: Auditor;
   readonly checkState: NonNullable<ServerDependencies['checkState']>;
   /** Returns why the audit log rejects requests, or undefined if it does not. */
@@ -146,7 +146,7 @@ class ServerStart {
       tlsStatus,
       agentFacts,
       rebootMachine,
-      recentCalls,
+      serverEvidence,
       lifecycle,
     } = this.#deps;
     try {
@@ -173,7 +173,7 @@ class ServerStart {
         tlsStatus,
         agentFacts,
         rebootMachine,
-        recentCalls,
+        serverEvidence,
         tls: tls.store,
         checkState: this.#deps.checkState,
         imageFiles: new BlobFiles(join(this.#directory, imagesDirectory)),

@@ -2,7 +2,6 @@
 // Reads the lines of an audit log across its rotated files.
 
 import { createReadStream } from 'node:fs';
-import { open } from 'node:fs/promises';
 import { createInterface } from 'node:readline';
 import { rotatedFiles } from '../sinks/file-sink.ts';
 import type { AuditLinePosition } from './verify.ts';
@@ -31,26 +30,5 @@ export async function* linesOf(files: readonly string[], { areOwn = false } = {}
       if (line === 1) hasHeaders = !areOwn && syslogHeader.test(text);
       yield { file, line, text: hasHeaders ? text.replace(syslogHeader, '') : text };
     }
-  }
-}
-
-/**
- * Maximum number of bytes at the end of an audit log that an agent reads back at startup. Earlier events are not
- * loaded.
- */
-const maxTailBytes = 4 * 1024 * 1024;
-
-/** Returns the last lines of a file, oldest first, or none if it can't be read. */
-export async function lastLines(path: string): Promise<readonly string[]> {
-  try {
-    await using file = await open(path, 'r');
-    const { size } = await file.stat();
-    const from = Math.max(0, size - maxTailBytes);
-    const { buffer, bytesRead } = await file.read(Buffer.alloc(size - from), 0, size - from, from);
-    const lines = buffer.toString('utf8', 0, bytesRead).split('\n');
-    // The first line is partial.
-    return from > 0 ? lines.slice(1) : lines;
-  } catch {
-    return [];
   }
 }

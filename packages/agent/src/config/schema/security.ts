@@ -134,6 +134,13 @@ const auditFilter = {
 /** The schema of the `audit` configuration block. */
 export const audit = {
   enabled: flag(false, { explicit: true }),
+  /** This and the next two are not in Nomad. */
+  requests: choice(['all', 'evidence'], 'all'),
+  retention: duration(365 * 24 * hour, {
+    check: (each) => (each >= 24 * hour ? undefined : 'must be at least "24h"'),
+  }),
+  /** 0: a tenth of the file system */
+  retention_bytes: integer(0),
   sink: named(auditSink),
   filter: named(auditFilter),
 } satisfies Shape;

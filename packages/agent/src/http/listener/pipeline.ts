@@ -22,7 +22,6 @@ import { Call, type CallParts, type Entry } from '../request/call.ts';
 import { requestedNamespace } from '../request/options.ts';
 import { checkOrigin } from '../request/origin.ts';
 import { decodeParameters } from '../request/parameters.ts';
-import { recordingPermissions } from '../request/permissions.ts';
 import { ConcurrencyLimiter, HttpRateLimiter, noRateLimits } from '../request/rates.ts';
 import { reauthorizePeriodically } from '../request/recheck.ts';
 import { type Methods, RouteTable } from '../request/route-table.ts';
@@ -161,7 +160,8 @@ export class Pipeline {
         namespace: api.dialect.namespace(request.headers, search),
         peer: exchange.peer,
       },
-      { auditor: dependencies.auditor, findAllocation: dependencies.findAllocation, dialect: api.dialect },
+      dependencies,
+      api.dialect,
     );
     try {
       if (exchange.browsers) requireToken(token, route);
@@ -171,7 +171,7 @@ export class Pipeline {
       if (exchange.tasks && audit.identity.accessorId === '') await this.#checkTask(token);
       this.#rates.ofToken(audit.identity, route.security.rate);
       // A session starts its record itself, after the handshake that may carry its token.
-      const ready = route.response.kind === 'websocket' ? undefined : audit.begin().ready;
+      const ready = route.response.kind === 'websocket' ? undefined : audit.admit();
       if (ready) await ready;
       await this.#answer(exchange, entry, { params, search, token, credentials, audit });
       audit.succeeded(response.statusCode);
@@ -254,7 +254,7 @@ export class Pipeline {
           browser: request.headers['user-agent'] ?? '',
         },
         signal: gone.signal,
-        services: recordingPermissions(dependencies, known.audit.rights),
+        services: { ...dependencies, rpc: known.audit.attributing(dependencies.rpc) },
       });
       const upgrade =
         entry.route.response.kind === 'websocket' ? checkUpgrade(request, exchange.upgrade) : undefined;

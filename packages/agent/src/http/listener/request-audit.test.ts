@@ -3,8 +3,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Route, routes } from '@serai/api';
+import type { HttpDependencies } from '../dependencies.ts';
+import { nomadDialect } from '../dialects/nomad.ts';
 import type { AuditedRequest } from '../request/audited.ts';
-import { RequestAudit, type RequestAuditDependencies } from './request-audit.ts';
+import { RequestAudit } from './request-audit.ts';
 
 /** Returns the namespace under which a request for the object `a1` is recorded. */
 function recordedNamespace(route: Route, namespace: string, rights: readonly string[] = []): string {
@@ -20,7 +22,7 @@ function recordedNamespace(route: Route, namespace: string, rights: readonly str
     params: { id: 'a1' },
     namespace,
   } as unknown as AuditedRequest;
-  const dependencies: Omit<RequestAuditDependencies, 'dialect'> = {
+  const dependencies: Pick<HttpDependencies, 'auditor' | 'findAllocation'> = {
     auditor: {
       begin: (call) => {
         about(call);
@@ -29,7 +31,7 @@ function recordedNamespace(route: Route, namespace: string, rights: readonly str
     },
     findAllocation: () => ({ Namespace: 'prod', JobID: 'web' }),
   };
-  const audit = new RequestAudit(request, dependencies as RequestAuditDependencies);
+  const audit = new RequestAudit(request, dependencies, nomadDialect);
   audit.begin();
   for (const right of rights) audit.rights.add(right);
   audit.succeeded(200);

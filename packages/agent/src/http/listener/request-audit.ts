@@ -1,20 +1,32 @@
 // SPDX-License-Identifier: MPL-2.0
 // The audit record of one HTTP request: exactly one per request, whether it is answered, denied or upgraded to a session.
+// The server that authorizes the request's RPC records it as evidence, so this agent does that only if there is none.
 
-import { type AuditedOutcome, type AuditedSubject, type AuditRecord, failedOutcome } from '#audit';
+import type { CallSource, RpcMethod, StreamMethod } from '@serai/api';
+import {
+  type AuditedCall,
+  type AuditedOutcome,
+  type AuditedSubject,
+  type AuditRecord,
+  failedOutcome,
+  isRefusal,
+  namespaceOfRights,
+  operationOfCall,
+} from '#audit';
+import { must } from '#base';
+import type { RpcCaller } from '#rpc';
 import type { HttpDependencies, Identity } from '../dependencies.ts';
 import type { Dialect } from '../dialects/dialect.ts';
-import { type AuditedRequest, allocationOf, auditedCall, namespaceOfRights } from '../request/audited.ts';
+import { type AuditedRequest, allocationOf, auditedCall } from '../request/audited.ts';
 import type { SessionAudit, SessionSubject } from '../response/outcome.ts';
 
 /**
- * What writing the audit record of an HTTP request needs: the auditor, an allocation lookup, and the conventions of the
- * API (Nomad's or Consul's).
+ * Maximum number of permissions recorded for one HTTP request. Further ones are not recorded. Few requests need more
+ * than two.
  */
-export interface RequestAuditDependencies extends Pick<HttpDependencies, 'auditor'> {
-  readonly findAllocation: HttpDependencies['findAllocation'];
-  readonly dialect: Dialect;
-}
+const maxRecordedPermissions = 16;
+
+type Dependencies = Pick<HttpDependencies, 'auditor' | 'evidence' | 'findAllocation'>;
 
 /** Manages the single audit record of an HTTP request or WebSocket session. */
 export class RequestAudit {
@@ -23,16 +35,22 @@ export class RequestAudit {
   /** The caller, as far as it is known. */
   identity: Identity = { accessorId: '' };
   readonly #request: AuditedRequest;
-  readonly #deps: RequestAuditDependencies;
+  readonly #deps: Dependencies;
+  readonly #dialect: Dialect;
   #session: Partial<AuditedSubject & Omit<SessionSubject, 'allocId'>> = {};
   #record: AuditRecord | undefined;
+  #call: AuditedCall | undefined;
   #subject: AuditedSubject | undefined;
   #ended = false;
   #isApplied = true;
+  #hasMadeCalls = false;
+  /** Whether a server has had a call that stands for this request. */
+  #isWithServer = false;
 
-  constructor(request: AuditedRequest, dependencies: RequestAuditDependencies) {
+  constructor(request: AuditedRequest, dependencies: Dependencies, dialect: Dialect) {
     this.#request = request;
     this.#deps = dependencies;
+    this.#dialect = dialect;
   }
 
   /** Starts the record, once. The request must wait for its `ready`. */
@@ -46,9 +64,57 @@ export class RequestAudit {
       alloc && { namespace: alloc.Namespace },
       this.#session,
     );
-    this.#subject = { object: call.object, namespace: call.namespace };
+    this.#call = call;
+    this.#subject = call;
     this.#record = this.#deps.auditor.begin(call);
     return this.#record;
+  }
+
+  /** Starts the record, and returns what the request must wait for. @throws AppError if it could not be recorded */
+  admit(): Promise<void> | undefined {
+    const { ready } = this.begin();
+    // Another server may take what this one can't record.
+    if (!this.#request.route.by) this.#deps.evidence?.admit(must(this.#call, 'audited call'));
+    return ready;
+  }
+
+  /** Wraps an RPC caller so that its calls name this request as their source, and report the permissions that they use. */
+  attributing(rpc: RpcCaller): RpcCaller {
+    const onPermission = (right: string): void => {
+      if (this.rights.size < maxRecordedPermissions) this.rights.add(right);
+    };
+    return {
+      // Not a spread: handlers pass their whole `Call` as the options.
+      call: (method, args, { signal, timeoutMs, failoverAfterMs } = {}) =>
+        rpc.call(method, this.#withSource(method, args), {
+          signal,
+          timeoutMs,
+          failoverAfterMs,
+          onPermission,
+        }),
+      stream: (method, args, { signal } = {}) =>
+        rpc.stream(method, this.#withSource(method, args), { signal, onPermission }),
+    };
+  }
+
+  #withSource<Args>(method: RpcMethod | StreamMethod, args: Args): Args {
+    const { caller, verb, endpoint, operation, kind } =
+      this.#call ?? auditedCall(this.#request, this.identity);
+    this.#hasMadeCalls = true;
+    this.#isWithServer ||= kind === 'read' || operationOfCall(method, args, operation).kind !== 'read';
+    const Via: CallSource = {
+      Address: caller.address,
+      UserAgent: caller.userAgent ?? '',
+      Certificate: caller.certificate ?? '',
+      Holder: caller.holder ?? '',
+      Verb: verb,
+      Endpoint: endpoint,
+      Operation: operation,
+      Object: this.#subject?.object ?? '',
+      Commit: '',
+      Relay: '',
+    };
+    return { ...args, Via };
   }
 
   about(subject: AuditedSubject): void {
@@ -66,7 +132,7 @@ export class RequestAudit {
   }
 
   failed(error: unknown): AuditedOutcome {
-    const outcome = failedOutcome(error, this.#deps.dialect.failure(error));
+    const outcome = failedOutcome(error, this.#dialect.failure(error));
     // Rate-limited requests are only counted, so that they can't fill the log.
     if (this.#record || outcome.failure !== 'limit') this.#end(outcome);
     return outcome;
@@ -79,9 +145,8 @@ export class RequestAudit {
         const alloc = this.#deps.findAllocation?.(allocId);
         this.#session = { program, job: alloc?.JobID ?? job, ...(alloc && { namespace: alloc.Namespace }) };
         this.identity = await identify(token);
-        await this.begin().ready;
+        await this.admit();
       },
-      running: () => this.#record?.running?.(),
       failed,
     };
   }
@@ -95,7 +160,20 @@ export class RequestAudit {
     const namespace = namespaceOfRights(rights);
     const subject = this.#subject;
     if (subject && namespace && subject.namespace !== namespace && subject.namespace !== '*')
-      record.about({ ...subject, namespace });
+      this.about({ object: subject.object, namespace });
     record.end({ ...outcome, rights });
+    this.#recordEvidence(outcome);
+  }
+
+  #recordEvidence(outcome: AuditedOutcome): void {
+    const call = must(this.#call, 'audited call');
+    const { here } = this.#request.route.security;
+    const isDeniedThere = this.#hasMadeCalls && isRefusal(outcome);
+    // A generated policy needs the permission that this agent has checked, too.
+    const isOwnRead = call.kind === 'read' && here !== undefined && !outcome.failure;
+    if (!isOwnRead && (this.#isWithServer || isDeniedThere)) return;
+    if (!isOwnRead && call.weight === 'none' && !isRefusal(outcome)) return;
+    const { object, namespace } = this.#subject ?? call;
+    void this.#deps.evidence?.record({ call: { ...call, object, namespace }, outcome })?.catch(() => {});
   }
 }

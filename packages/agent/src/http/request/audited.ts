@@ -4,7 +4,7 @@
 
 import type { IncomingMessage } from 'node:http';
 import { needsOf, type Route, requirementText } from '@serai/api';
-import { type AuditedCall, type AuditedSubject, operationName } from '#audit';
+import { type AuditedCall, type AuditedSubject, operationOfRoute } from '#audit';
 import { peerNameOf } from '#base';
 import type { PeerIdentity } from '#pki';
 import type { Identity } from '../dependencies.ts';
@@ -29,7 +29,7 @@ export function auditedCall(parts: AuditedRequest, identity: Identity): AuditedC
   return {
     entry: 'http',
     weight: audit,
-    operation: operationName(route.name),
+    ...operationOfRoute(route),
     capability: requirementText(needsOf(route)),
     object: Object.values(params)[0] ?? '',
     namespace,
@@ -83,17 +83,6 @@ export function requestSubject(
 /** Returns the ID of the allocation that an HTTP request names in its path, if any. */
 export function allocationOf({ route, params }: AuditedRequest): string | undefined {
   return /^\/v1\/(allocation|client\/allocation|client\/fs)\//.test(route.path) ? params['id'] : undefined;
-}
-
-/** Returns the namespace that the permissions of a request name, or undefined if they name none or several. */
-export function namespaceOfRights(rights: readonly string[]): string | undefined {
-  let only: string | undefined;
-  for (const right of rights) {
-    const named: string | undefined = / namespace "([^"\\]+)"$/.exec(right)?.[1] ?? only;
-    if (only !== undefined && named !== only) return undefined;
-    only = named;
-  }
-  return only;
 }
 
 const textOf = (value: unknown): string => (typeof value === 'string' ? value : '');

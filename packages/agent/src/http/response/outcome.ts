@@ -89,8 +89,6 @@ export interface SessionSubject {
 export interface SessionAudit {
   /** Starts the record. Rejects if the token is invalid or the record can't be written; the session must not start then. */
   begin(token: string, subject: SessionSubject): Promise<void>;
-  /** Reports that the servers authorized the session. */
-  running(): void;
   /** Reports that the command was not run, and why. */
   failed(error: unknown): void;
 }

@@ -120,7 +120,6 @@ async function run(
   try {
     for await (const payload of payloads(stream)) {
       // Nomad's servers send no heartbeat first: there, the first output shows that the session was authorized.
-      if (!progress.authorized) audit.running();
       progress.authorized = true;
       if (heartbeat.equals(payload)) continue;
       progress.ran = true;

@@ -2,6 +2,7 @@
 // Job admission: applies defaults, then every rule in `rules.ts`, before a job is stored.
 
 import type { Job } from '@serai/api';
+import { refusedBy } from '#audit';
 import { AppError, runCooperatively, runToCompletion, type SlicedWork } from '#base';
 import { withMeshDefaults } from '#mesh';
 import {
@@ -160,6 +161,8 @@ export function withVaultLogins({ vaults }: Pick<AdmissionContext, 'vaults'>, jo
 interface Verdict extends JobValidation {
   /** Whether the errors are returned as a plain 400 response, as Nomad does. */
   readonly standaloneError?: boolean;
+  /** The policies that refuse the job. */
+  readonly deniedBy: readonly string[];
 }
 
 interface RuleInput {
@@ -177,6 +180,7 @@ function* runRules(
 ): SlicedWork<Verdict> {
   const errors: string[] = [];
   const warnings: string[] = [];
+  const deniedBy: string[] = [];
   for (const rule of admissionRules) {
     if (copy && rule.skipForDerivedJobs) continue;
     const asked = rule.check(job, {
@@ -192,18 +196,20 @@ function* runRules(
     warnings.push(...(found.warnings ?? []));
     if (!found.errors?.length) continue;
     log.debug('job not admitted', { job: job.ID, namespace: job.Namespace, rule: rule.name });
-    if (rule.standaloneError) return { errors: found.errors, warnings, standaloneError: true };
+    deniedBy.push(...(found.deniedBy ?? []));
+    if (rule.standaloneError) return { errors: found.errors, warnings, deniedBy, standaloneError: true };
     errors.push(...found.errors);
   }
-  return { errors, warnings };
+  return { errors, warnings, deniedBy };
 }
 
 function isWork(asked: AdmissionResult | SlicedWork<AdmissionResult>): asked is SlicedWork<AdmissionResult> {
   return Symbol.iterator in asked;
 }
 
-function throwIfRejected({ errors, standaloneError = false }: Verdict): void {
+function throwIfRejected({ errors, deniedBy, standaloneError = false }: Verdict): void {
   if (errors.length === 0) return;
-  if (standaloneError) throw new AppError('invalid', errors.join('; '));
-  throw new AppError('invalid', formatErrors(errors), { status: 500 });
+  const refusal = deniedBy.length > 0 ? refusedBy(deniedBy.join(', ')) : {};
+  if (standaloneError) throw new AppError('invalid', errors.join('; '), refusal);
+  throw new AppError('invalid', formatErrors(errors), { ...refusal, status: 500 });
 }

@@ -14,6 +14,8 @@ export interface AdmissionResult {
   /** Any error rejects the job. */
   readonly errors?: readonly string[];
   readonly warnings?: readonly string[];
+  /** Set if the errors are no mistakes, but refusals by these policies of the cluster. The audit log names them. */
+  readonly deniedBy?: readonly string[];
 }
 
 /** The caller that submits a job, as the job admission rules see it. */

@@ -45,6 +45,7 @@ export function* evaluateSentinelPolicies({
   const variants = variantsOf(job).map((each) => globalsOf({ job: each, state, submitter }));
   const errors: string[] = [];
   const warnings: string[] = [];
+  const deniedBy: string[] = [];
   for (const row of policies) {
     let failure: string | undefined;
     for (const globals of variants) {
@@ -55,11 +56,17 @@ export function* evaluateSentinelPolicies({
     const isLetThrough =
       row.EnforcementLevel === 'advisory' ||
       (row.EnforcementLevel === 'soft-mandatory' && submitter.overrides);
-    if (isLetThrough)
-      warnings.push(`${row.Name} : Result: false (allowed failure based on level)\n${failure}`);
-    else errors.push(`${row.Name} : Result: false${hintFor(row)}\n${failure}`);
+    // The submitter may not be allowed to read the policy.
+    const description = row.Description && `\n\nDescription: ${row.Description.replace(/\s+/g, ' ')}`;
+    const report = `${description}\n${failure}`;
+    if (isLetThrough) {
+      warnings.push(`${row.Name} : Result: false (allowed failure based on level)${report}`);
+      continue;
+    }
+    errors.push(`${row.Name} : Result: false${hintFor(row)}${report}`);
+    deniedBy.push(`Sentinel policy ${row.Name} (${row.EnforcementLevel})`);
   }
-  return { errors, warnings };
+  return { errors, warnings, deniedBy };
 }
 
 /**

@@ -2,6 +2,7 @@
 // A quota's limits on storage. Usage is added up when a limit needs it, so it costs nothing without one.
 
 import type { HostVolume, QuotaStorage } from '@serai/api';
+import { refusedBy } from '#audit';
 import { AppError } from '#base';
 import { quotaLimitOf } from '#model';
 import { imageBlobsOf, type StateReader, variableKey } from '#state';
@@ -88,6 +89,7 @@ export function storageCheck(
     throw new AppError(
       'invalid',
       `quota ${JSON.stringify(spec.Name)} is exhausted: ${kind} would use ${toMebibytes(used + moreBytes)} MiB, and the limit is ${allowedMb} MiB; ${kinds[kind].advice}, or have the limit raised`,
+      refusedBy(`quota ${spec.Name}`),
     );
   };
 }

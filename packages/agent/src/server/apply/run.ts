@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 // Apply.Run: plans a source's objects, then writes each through its own RPC method and records who created it.
 
-import { Apply_Run, ApplyChange, type ApplyResult, make } from '@serai/api';
+import { Apply_Run, ApplyChange, type ApplyResult, CallSource, make } from '@serai/api';
 import { AppError, KeyedSemaphore } from '#base';
 import { equalObjects } from '#model';
 import { type AppliedObjectRow, appliedObjectId, appliedObjectKey, type StateReader, type Tx } from '#state';
-import { withAudit } from '../authz/audit-calls.ts';
 import { contentHash } from '../core/content-hash.ts';
 import { type Args, type Endpoint, endpoint, type ServerCall } from '../core/endpoint.ts';
 import { namespaceOf } from '../core/query.ts';
@@ -94,7 +93,7 @@ async function apply(
     if (!step.run) continue;
     try {
       rpc.signal.throwIfAborted();
-      const { warnings = [], ...outcome } = await step.run(callerFor(context, { args, rpc, step }));
+      const { warnings = [], ...outcome } = await step.run(callerFor(context, { args, step }));
       Changes[at] = make(ApplyChange, { ...Changes[at], ...outcome, Done: true });
       Warnings.push(...warnings.filter((text) => text !== '').map((text) => `${step.Path}: ${text}`));
       await context.writes.write('record applied object', (tx) => recordStep(tx, owner, step));
@@ -135,28 +134,18 @@ async function updateRecords(
 
 function callerFor(
   context: ApplyContext,
-  {
-    args,
-    rpc,
-    step,
-  }: { readonly args: Args<typeof Apply_Run>; readonly rpc: ServerCall; readonly step: PlanStep },
+  { args, step }: { readonly args: Args<typeof Apply_Run>; readonly step: PlanStep },
 ): ApplyCall {
   return (method, given) => {
-    const { AuthToken, Commit } = args;
+    const { AuthToken, Commit, Via } = args;
     const request = make(method.request, {
       ...(given as object),
       AuthToken,
       Region: context.options.region,
+      Via: make(CallSource, { ...Via, Verb: '', Endpoint: '', Operation: '', Object: step.ID, Commit }),
     } as never);
-    const about = {
-      object: step.ID,
-      namespace: step.Namespace || 'default',
-      ...(Commit === '' ? {} : { commit: Commit }),
-    };
-    return withAudit(context.auditor, { method, args: request, rpc, guard: rpc.guard, about }, () =>
-      // Not canceled with the request, so that whatever is written is also recorded.
-      context.self().call(method, request as never, { signal: context.stopping }),
-    );
+    // Not canceled with the request, so that whatever is written is also recorded.
+    return context.self().call(method, request as never, { signal: context.stopping });
   };
 }
 

@@ -2,13 +2,18 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Allocations_Exec, Job_Register } from '@serai/api';
+import { Allocations_Exec, CallSource, Job_Register, make, Variables_Read } from '@serai/api';
 import { managementAcl } from '#acl';
-import type { AuditedCall, AuditedOutcome, Auditor } from '#audit';
+import type { AuditedCall, AuditedOutcome, Auditor, Decision } from '#audit';
 import { AppError } from '#base';
-import { auditDeniedCall, withAudit } from './audit-calls.ts';
+import { StateStore } from '#state';
+import { VirtualClock } from '#testing';
+import { auditDeniedCall, withAudit, withSource } from './audit-calls.ts';
 
-const guard = { caller: { kind: 'token', id: 'a1', name: 'ci', acl: managementAcl } } as const;
+const guard = {
+  caller: { kind: 'token', id: 'a1', name: 'ci', acl: managementAcl },
+  rights: new Set<string>(),
+} as const;
 const call = {
   guard,
   method: Job_Register,
@@ -21,7 +26,15 @@ const call = {
   },
 } as const;
 
+/** An agent's own sinks, and the server's evidence. */
 class FakeAuditor implements Auditor {
+  readonly auditor = this;
+  readonly store = new StateStore({}, { clock: new VirtualClock() });
+  readonly decisions: Decision[] = [];
+  readonly evidence = {
+    admit: (): void => {},
+    record: (decision: Decision): Promise<void> | undefined => void this.decisions.push(decision),
+  };
   readonly calls: AuditedCall[] = [];
   readonly outcomes: AuditedOutcome[] = [];
   readonly refusal: AppError | undefined;
@@ -42,13 +55,14 @@ class FakeAuditor implements Auditor {
 test('a remote call is recorded with its caller, operation and outcome', async () => {
   const auditor = new FakeAuditor();
   assert.equal(await withAudit(auditor, call, async (given) => given === guard), true);
-  assert.deepEqual(auditor.outcomes, [{ status: 200 }]);
+  assert.deepEqual(auditor.outcomes, [{ status: 200, rights: [] }]);
+  assert.equal(auditor.decisions.length, 1);
   const [found] = auditor.calls;
   assert.deepEqual(
     [found?.operation, found?.object, found?.namespace, found?.weight, found?.caller.accessorId],
     ['job.register', 'web', 'prod', 'write', 'a1'],
   );
-  assert.doesNotMatch(JSON.stringify(auditor.calls), /canary/);
+  assert.doesNotMatch(JSON.stringify([auditor.calls, auditor.decisions]), /canary/);
 });
 
 test('a denied call is recorded, even if the caller is unauthenticated', async () => {
@@ -60,6 +74,7 @@ test('a denied call is recorded, even if the caller is unauthenticated', async (
   );
   const unknown = new AppError('denied', 'ACL token not found');
   const stranger = {
+    rights: guard.rights,
     get caller(): never {
       throw unknown;
     },
@@ -70,9 +85,9 @@ test('a denied call is recorded, even if the caller is unauthenticated', async (
   );
   auditDeniedCall(auditor, call, denied);
   assert.deepEqual(auditor.outcomes, [
-    { status: 403, failure: 'denied', explanation: 'r1' },
-    { status: 403, failure: 'unauthenticated' },
-    { status: 403, failure: 'denied', explanation: 'r1' },
+    { status: 403, failure: 'denied', explanation: 'r1', rights: [] },
+    { status: 403, failure: 'unauthenticated', rights: [] },
+    { status: 403, failure: 'denied', explanation: 'r1', deniedBy: 'the role of its certificate' },
   ]);
   assert.deepEqual(
     auditor.calls.map(({ caller }) => caller.accessorId),
@@ -80,7 +95,7 @@ test('a denied call is recorded, even if the caller is unauthenticated', async (
   );
 });
 
-test('a call that cannot be recorded does not run, and in-process calls are not recorded here', async () => {
+test('a call that cannot be recorded does not run', async () => {
   const full = new AppError('unavailable', 'full');
   let ran = 0;
   const run = withAudit(new FakeAuditor(full), call, async () => {
@@ -88,10 +103,43 @@ test('a call that cannot be recorded does not run, and in-process calls are not 
   });
   await assert.rejects(run, full);
   assert.equal(ran, 0);
+});
+
+test('a secret is not returned if its read cannot be recorded', async () => {
+  const full = new AppError('unavailable', 'full');
+  const auditor = new FakeAuditor();
+  auditor.evidence.record = () => Promise.reject(full);
+  const read = { ...call, method: Variables_Read, args: { Path: 'db' } };
+  await assert.rejects(
+    withAudit(auditor, read, async () => ({ Data: { ModifyIndex: 7 } })),
+    full,
+  );
+});
+
+test("an in-process call is evidence, and goes to the agent's sinks unless its listener has logged it", async () => {
   const auditor = new FakeAuditor();
   const rpc = { ...call.rpc, origin: 'local', remoteAddress: '' } as const;
-  await withAudit(auditor, { ...call, rpc }, async () => {});
+  const Via = make(CallSource, { Address: '192.0.2.9', Verb: 'PUT', Endpoint: '/v1/jobs' });
+  await withAudit(auditor, { ...call, rpc, args: { ...call.args, Via } }, async () => {});
   assert.deepEqual(auditor.calls, []);
+  assert.equal(auditor.decisions[0]?.call.caller.address, '192.0.2.9');
+
+  await withAudit(auditor, { ...call, rpc }, async () => {});
+  assert.deepEqual([auditor.calls.length, auditor.decisions.length], [1, 2]);
+});
+
+test('only an agent can say where a call came from, and is then named beside it', () => {
+  const Via = make(CallSource, { Address: '198.51.100.1', Relay: 'innocent' });
+  const sourceAs = (role: 'cli' | 'client'): CallSource => {
+    const peer = {
+      names: [`${role}.global.nomad`],
+      roles: [{ role, region: 'global' }],
+      certified: { holder: 'h1' },
+    };
+    return withSource({ ...call, rpc: { ...call.rpc, peer } as never }, { Via }, false).Via;
+  };
+  assert.deepEqual([sourceAs('client').Address, sourceAs('client').Relay], ['198.51.100.1', 'h1']);
+  assert.deepEqual([sourceAs('cli').Address, sourceAs('cli').Holder], ['192.0.2.1', 'h1']);
 });
 
 test('an exec session through another agent is recorded with its command, without the arguments', async () => {

@@ -1,64 +1,176 @@
 // SPDX-License-Identifier: MPL-2.0
-// Writes RPC calls from other machines to the audit log. Local calls were already audited by their listener.
+// Records the calls that a server authorizes. Each is one event of the cluster's audit log, on whichever path it came. A
+// call that no listener of this agent has seen also goes to the agent's own sinks.
 
-import { KVS_Apply, requirementText } from '@serai/api';
+import { ACL_Authorize, CallSource, CatalogACL_Rights, make, requirementText } from '@serai/api';
 import {
   type AuditedCall,
   type AuditedCaller,
   type AuditedOutcome,
   type Auditor,
+  type EvidenceRecorder,
   failedOutcome,
-  operationName,
+  isRefusal,
+  namespaceOfRights,
+  operationOfCall,
 } from '#audit';
 import { AppError } from '#base';
-import type { StateStore } from '#state';
+import type { RpcContext } from '#rpc';
+import type { StateReader, StateStore } from '#state';
+import { subjectOf } from './audit-subjects.ts';
+import type { AccessGuard } from './guard.ts';
 import type { IncomingCall } from './incoming-call.ts';
 import { anonymousId, type Principal } from './principal.ts';
 
-/** Lookups that add job details to an audit record. */
-interface AuditSources {
+/** What a server records its calls with. */
+export interface AuditServices {
+  /** The agent's own sinks. */
+  readonly auditor: Auditor;
+  readonly evidence: EvidenceRecorder;
   readonly store: Pick<StateStore, 'snapshot'>;
 }
 
-/** Runs an RPC on a server, and writes its arrival and then its outcome to the audit log. */
-export async function withAudit<T, G extends { readonly caller: Principal }>(
-  auditor: Auditor,
-  call: IncomingCall & {
-    readonly guard: G;
-    readonly sources?: AuditSources;
-    /** Describes a call that the server makes on a caller's behalf, which no listener has audited. */
-    readonly about?: Partial<Pick<AuditedCall, 'object' | 'namespace' | 'commit'>>;
-  },
-  run: (guard: G, running?: () => void) => Promise<T>,
+/** Agents make these calls to identify the caller of a request, which they then report themselves. */
+const lookups: ReadonlySet<string> = new Set([ACL_Authorize.name, CatalogACL_Rights.name]);
+
+const sourceOf = (args: unknown): CallSource | undefined =>
+  (args as { readonly Via?: CallSource | null }).Via ?? undefined;
+
+/**
+ * Returns a call's arguments with its source as this server knows it, for the server that will authorize it. Only an
+ * agent may say where a call came from, and the source then names that agent.
+ */
+export function withSource<Args>(
+  { method, rpc }: Pick<IncomingCall, 'method' | 'rpc'>,
+  args: Args,
+  isFromServer: boolean,
+): Args {
+  const given = sourceOf(args);
+  if (rpc.origin === 'local' || isFromServer || (!given && method.access.audit === 'none')) return args;
+  const { certificate = '', holder = '' } = certificateOf(rpc);
+  const isAgent = !rpc.peer || rpc.peer.roles.some(({ role }) => role !== 'cli');
+  const Via =
+    given && isAgent
+      ? { ...given, Relay: holder || rpc.remoteAddress }
+      : make(CallSource, { Address: rpc.remoteAddress, Certificate: certificate, Holder: holder });
+  return { ...args, Via };
+}
+
+/** The audit record of one RPC. */
+class CallAudit {
+  readonly #services: AuditServices;
+  readonly #incoming: IncomingCall;
+  readonly #before: StateReader;
+  readonly #plain: AuditedCall;
+  #isDecided = false;
+
+  constructor(services: AuditServices, incoming: IncomingCall, caller: Principal | undefined) {
+    this.#services = services;
+    this.#incoming = incoming;
+    this.#before = services.store.snapshot();
+    this.#plain = plainCall(incoming, caller);
+  }
+
+  /** Whether the agent's own sinks get the call. A listener has logged one that came with an HTTP request. */
+  get isLogged(): boolean {
+    const { rpc, args } = this.#incoming;
+    return rpc.origin !== 'local' || (this.#plain.kind !== 'read' && !sourceOf(args)?.Endpoint);
+  }
+
+  /** @throws AppError `unavailable` if the call must not run, because it could not be recorded */
+  admit(): void {
+    this.#services.evidence.admit(this.#plain);
+  }
+
+  /** The call for the agent's own sinks, which show each hop as it arrived. */
+  get arrival(): AuditedCall {
+    const { method, rpc } = this.#incoming;
+    const call = method.access.audit === 'none' ? this.#plain : this.#described(undefined);
+    const { accessorId, name, management } = call.caller;
+    const caller = { accessorId, name, management, ...certificateOf(rpc), address: rpc.remoteAddress };
+    return { ...call, entry: 'rpc', verb: 'RPC', endpoint: method.name, caller };
+  }
+
+  /** Records the decision, once. A secret or a shell must wait for the result. */
+  decide(outcome: AuditedOutcome, reply?: unknown): Promise<void> | undefined {
+    const { method, args } = this.#incoming;
+    if (this.#isDecided || lookups.has(method.name)) return undefined;
+    this.#isDecided = true;
+    const isRoutine = this.#plain.kind === 'read' && !isRefusal(outcome);
+    // Agents' own calls, such as heartbeats, are not even counted.
+    if (isRoutine && method.access.audit === 'none' && !sourceOf(args)?.Endpoint) return undefined;
+
+    const call = isRoutine ? this.#plain : this.#described(reply, outcome.rights);
+    const isLogin = call.kind === 'login' && !call.caller.accessorId && call.objectName;
+    const caller = isLogin ? { ...call.caller, accessorId: call.object, name: call.objectName } : call.caller;
+    return this.#services.evidence.record({ call: isLogin ? { ...call, caller } : call, outcome });
+  }
+
+  #described(reply: unknown, rights: readonly string[] = []): AuditedCall {
+    const { method, args } = this.#incoming;
+    const subject = subjectOf(method.name, { args, reply, before: this.#before });
+    const { namespace } = this.#plain;
+    return {
+      ...this.#plain,
+      ...subject,
+      object: subject.object || sourceOf(args)?.Object || '',
+      // The permission check saw the object's own namespace, as for a deployment that is named by its ID.
+      namespace: (namespace !== '*' && namespaceOfRights(rights)) || subject.namespace || namespace,
+    };
+  }
+}
+
+/**
+ * Runs an RPC on a server, and records it. `run` must call `running` before each frame that it sends, and wait for the
+ * result.
+ */
+export async function withAudit<T, G extends Pick<AccessGuard, 'caller' | 'rights'>>(
+  services: AuditServices,
+  call: IncomingCall & { readonly guard: G },
+  run: (guard: G, running: () => Promise<void> | undefined) => Promise<T>,
 ): Promise<T> {
-  if (call.rpc.origin === 'local' && !call.about) return await run(call.guard);
-  const record = auditor.begin({ ...auditedCall(call, callerOf(call.guard), call.sources), ...call.about });
+  const { guard, method } = call;
+  const audit = new CallAudit(services, call, callerOf(guard));
+  const record = audit.isLogged ? services.auditor.begin(audit.arrival) : undefined;
+  const allowed = (): AuditedOutcome => ({ status: 200, rights: [...guard.rights] });
   let isRunning = false;
-  // Called for each frame of a stream.
-  const running = (): void => {
-    if (!isRunning && call.method.access.session) record.running?.();
+  const running = (): Promise<void> | undefined => {
+    if (isRunning) return undefined;
     isRunning = true;
+    // A stream that writes is decided at its end.
+    return method.access.session || method.access.audit !== 'write' ? audit.decide(allowed()) : undefined;
   };
   try {
-    if (record.ready) await record.ready;
-    const result = await run(call.guard, running);
-    record.end(isFailedCheckAndSet(call, result) ? { status: 200, failure: 'conflict' } : { status: 200 });
-    return result;
+    audit.admit();
+    if (record?.ready) await record.ready;
+    const reply = await run(guard, running);
+    const outcome: AuditedOutcome = isConflict(reply) ? { ...allowed(), failure: 'conflict' } : allowed();
+    const written = audit.decide(outcome, reply);
+    if (written) await written;
+    record?.end(outcome);
+    return reply;
   } catch (error) {
     // A stream that loses its permission midway was still allowed, and has delivered data.
-    const outcome = outcomeOf(error);
-    record.end(isRunning && outcome.status === 403 ? { status: 200 } : outcome);
+    const failed = { ...outcomeOf(error), rights: [...guard.rights] };
+    const outcome = isRunning && failed.status === 403 ? allowed() : failed;
+    void audit.decide(outcome)?.catch(() => {});
+    record?.end(outcome);
     throw error;
   }
 }
 
-/** Whether a KV write was not applied, which its reply reports instead of an error. */
-const isFailedCheckAndSet = ({ method }: IncomingCall, reply: unknown): boolean =>
-  method.name === KVS_Apply.name && (reply as { readonly Done?: boolean }).Done === false;
+/** Whether a check-and-set or a lock was not applied, which its reply reports instead of an error. */
+function isConflict(reply: unknown): boolean {
+  const { Done, Result } = (reply ?? {}) as { readonly Done?: unknown; readonly Result?: unknown };
+  return Done === false || Result === 'conflict' || Result === 'conflict-redacted';
+}
 
-/** Writes an audit log entry for an RPC that was denied because the peer's TLS certificate does not allow it. */
-export function auditDeniedCall(auditor: Auditor, call: IncomingCall, error: AppError): void {
-  auditor.begin(auditedCall(call, undefined)).end(outcomeOf(error));
+/** Records an RPC that was denied because the peer's TLS certificate does not allow it. */
+export function auditDeniedCall(services: AuditServices, call: IncomingCall, error: AppError): void {
+  const audit = new CallAudit(services, call, undefined);
+  const outcome = { ...outcomeOf(error), deniedBy: 'the role of its certificate' };
+  services.auditor.begin(audit.arrival).end(outcome);
+  void audit.decide(outcome);
 }
 
 function outcomeOf(error: unknown): AuditedOutcome {
@@ -75,74 +187,42 @@ function callerOf(who: { readonly caller: Principal }): Principal | undefined {
   }
 }
 
-function auditedCall(
-  { method, args, rpc }: IncomingCall,
-  caller: Principal | undefined,
-  sources?: AuditSources,
-): AuditedCall {
-  const { Namespace: namespace, AllocID = '' } = args as Readonly<Record<string, string | undefined>>;
-  const alloc = method.access.session ? sources?.store.snapshot().alloc(AllocID) : undefined;
-  const identity = caller && caller.id !== anonymousId ? identityOf(caller) : { accessorId: '' };
+/** Describes a call without its object, which a routine read doesn't need. */
+function plainCall({ method, args, rpc }: IncomingCall, principal: Principal | undefined): AuditedCall {
+  const source = sourceOf(args);
+  const known = principal?.id === anonymousId ? undefined : principal;
+  const { certificate, holder } = source
+    ? { certificate: source.Certificate, holder: source.Holder }
+    : certificateOf(rpc);
+  const { operation, kind } = operationOfCall(method, args, source?.Operation);
+  const caller: AuditedCaller = {
+    accessorId: known?.id ?? '',
+    name: known?.name,
+    management: known && (known.managesCatalog ?? known.acl.management),
+    policies: known?.policies,
+    roles: known?.roles,
+    isTask: known?.kind === 'workload',
+    certificate,
+    holder,
+    address: source?.Address ?? rpc.remoteAddress,
+    userAgent: source?.UserAgent,
+    relay: source?.Relay,
+  };
   return {
-    entry: 'rpc',
+    entry: source?.Endpoint ? 'http' : 'rpc',
     weight: method.access.audit,
-    operation: operationName(method.name),
+    operation,
+    kind,
     capability: requirementText(method.access.capability),
-    object: objectOf(args),
-    ...programOf(args),
-    ...((args as { readonly Purge?: unknown }).Purge === true && { purge: true }),
-    ...(alloc && { job: alloc.JobID }),
-    namespace: alloc?.Namespace ?? (namespace || 'default'),
-    verb: 'RPC',
-    endpoint: method.name,
-    caller: { ...identity, ...certificateOf(rpc), address: rpc.remoteAddress },
+    object: '',
+    namespace: (args as { readonly Namespace?: string }).Namespace || 'default',
+    commit: source?.Commit,
+    verb: source?.Verb || 'RPC',
+    endpoint: source?.Endpoint || method.name,
+    caller,
   };
 }
 
-type Identity = Pick<AuditedCaller, 'accessorId' | 'name' | 'management'>;
-
-function identityOf(caller: Principal): Identity {
-  return {
-    accessorId: caller.id,
-    name: caller.name,
-    management: caller.managesCatalog ?? caller.acl.management,
-  };
-}
-
-function certificateOf({ peer }: IncomingCall['rpc']): Pick<AuditedCaller, 'certificate' | 'holder'> {
-  const [certificate] = peer?.names ?? [];
-  const holder = peer?.certified?.holder;
-  return {
-    ...(certificate === undefined ? {} : { certificate }),
-    ...(holder === undefined ? {} : { holder }),
-  };
-}
-
-/** Request fields that identify the target object. No other field is audited. */
-const names = [
-  'JobID',
-  'AllocID',
-  'NodeID',
-  'EvalID',
-  'DeploymentID',
-  'OperationID',
-  'AccessorID',
-  'Name',
-  'Path',
-  'TokenID',
-] as const;
-
-function objectOf(args: unknown): string {
-  const fields = args as Readonly<Record<string, unknown>>;
-  const job = fields['Job'];
-  if (typeof job === 'object' && job !== null && 'ID' in job && typeof job.ID === 'string') return job.ID;
-  const found = names.map((name) => fields[name]).find((value) => typeof value === 'string' && value !== '');
-  return typeof found === 'string' ? found : '';
-}
-
-/** Returns the command or action that an exec request runs, without its arguments. */
-function programOf(args: unknown): Pick<AuditedCall, 'program'> {
-  const { Cmd: command, Action: action } = args as { readonly Cmd?: unknown; readonly Action?: unknown };
-  const program = Array.isArray(command) ? command[0] : action;
-  return typeof program === 'string' && program !== '' ? { program } : {};
+function certificateOf({ peer }: RpcContext): Pick<AuditedCaller, 'certificate' | 'holder'> {
+  return { certificate: peer?.names[0], holder: peer?.certified?.holder };
 }

@@ -39,7 +39,7 @@ export class DenialLog {
     const { clock, random } = this.#deps;
     const id = Buffer.from(random.bytes(idBytes)).toString('hex');
     const denial = { id, at: clock.nowIso(), ...refused };
-    this.#count();
+    this.count();
     this.#entries.set(id, denial);
     if (this.#entries.size > maxDenials) {
       const oldest = this.#entries.keys().next().value;
@@ -53,12 +53,13 @@ export class DenialLog {
     try {
       return authenticate();
     } catch (error) {
-      this.#count();
+      this.count();
       throw error;
     }
   }
 
-  #count(): void {
+  /** Counts a denial without remembering it. */
+  count(): void {
     const second = this.#expireCounts();
     this.#counts.set(second, (this.#counts.get(second) ?? 0) + 1);
   }
@@ -84,7 +85,10 @@ export class DenialLog {
   }
 }
 
-/** Creates a "Permission denied" error that reveals only the request ID. */
-export function permissionDenied(requestId: string): AppError {
-  return new AppError('denied', 'Permission denied', { context: { requestId } });
+/** Creates a "Permission denied" error that reveals only the request ID. The audit log gets the rule that decided. */
+export function permissionDenied({ id, decision: { rule, needed } }: Denial): AppError {
+  const deniedBy = rule?.grants.includes('deny')
+    ? `policy ${rule.policy} denies ${needed}`
+    : `needs ${needed}`;
+  return new AppError('denied', 'Permission denied', { context: { requestId: id, deniedBy } });
 }

@@ -32,11 +32,13 @@ export interface GuardDependencies {
   readonly log: Logger;
 }
 
-/** Maximum number of permission checks remembered for reauthorizing a long-running call. */
+/** Maximum number of permission checks remembered for reauthorizing a long-running call, and for the audit log. */
 const maxRemembered = 16;
 
 /** Checks the ACL permissions of one RPC call and records denials. */
 export class AccessGuard {
+  /** The permissions that the call has used, for the audit log. */
+  readonly rights = new Set<string>();
   readonly #call: GuardedCall;
   readonly #deps: GuardDependencies;
   /** The handler's checks, repeated on reauthorization. */
@@ -151,7 +153,7 @@ export class AccessGuard {
   /** Requires one ACL action. @throws AppError `denied` */
   demand(action: Action): void {
     if (!this.allows(action)) throw this.#deny(action);
-    this.#call.rpc.onPermission?.(describeAction(action));
+    this.#use(action);
     this.#remember(() => this.demand(action));
   }
 
@@ -240,12 +242,14 @@ export class AccessGuard {
     );
   }
 
-  /** Reports the permissions that were used, for the audit log. */
   #note(requirement: Requirement, namespace: string): void {
-    const { onPermission } = this.#call.rpc;
-    if (!onPermission) return;
-    for (const action of permissionsUsed(this.caller.acl, requirement, namespace))
-      onPermission(describeAction(action));
+    for (const action of permissionsUsed(this.caller.acl, requirement, namespace)) this.#use(action);
+  }
+
+  #use(action: Action): void {
+    const right = describeAction(action);
+    if (this.rights.size < maxRemembered) this.rights.add(right);
+    this.#call.rpc.onPermission?.(right);
   }
 
   #remember(ask: () => void): void {
@@ -282,7 +286,7 @@ export class AccessGuard {
       needed: decision.needed,
       remote: rpc.remoteAddress,
     });
-    return permissionDenied(denial.id);
+    return permissionDenied(denial);
   }
 }
 

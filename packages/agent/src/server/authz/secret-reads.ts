@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // A server that is cut off can't know whether a token was revoked, so it gives users no secrets.
 
+import { returnsSecretFor } from '#audit';
 import type { AccessGuard } from './guard.ts';
 import type { IncomingCall } from './incoming-call.ts';
 
@@ -9,10 +10,8 @@ export function withoutStaleSecrets<Args>(
   { method, args }: Pick<IncomingCall, 'method'> & { readonly args: Args },
   guard: () => Pick<AccessGuard, 'knownCaller'>,
 ): Args {
-  const { secret } = method.access;
-  const fields = args as Readonly<Record<string, unknown>>;
-  const readsSecret = typeof secret === 'string' ? Boolean(fields[secret]) : secret === true;
-  if (!readsSecret || !fields['AllowStale'] || isNodeOrTask(guard())) return args;
+  const { AllowStale: isStale } = args as { readonly AllowStale?: boolean };
+  if (!isStale || !returnsSecretFor(method, args) || isNodeOrTask(guard())) return args;
   return { ...args, AllowStale: false };
 }
 

@@ -4,6 +4,7 @@
 import { existsSync } from 'node:fs';
 import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { evidenceDirectory } from '#audit';
 import {
   imagesDirectory,
   lineageTags,
@@ -64,8 +65,8 @@ async function writeStateFiles(context: BackupContext, open: OpenTarget): Promis
       durable: false,
     });
 
-    const images = existsSync(join(cwd, imagesDirectory)) ? [imagesDirectory] : [];
-    return { paths: [recoveryFiles.state, recoveryFiles.manifest, ...images], [Symbol.asyncDispose]: remove };
+    const kept = [imagesDirectory, evidenceDirectory].filter((name) => existsSync(join(cwd, name)));
+    return { paths: [recoveryFiles.state, recoveryFiles.manifest, ...kept], [Symbol.asyncDispose]: remove };
   } catch (error) {
     await remove();
     throw error;

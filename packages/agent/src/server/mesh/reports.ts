@@ -3,12 +3,15 @@
 // repeat it, so a new leader knows everything within half a minute.
 
 import type { Mesh_Report, MeshTraffic } from '@serai/api';
-import type { Auditor } from '#audit';
+import { type Auditor, type EvidenceRecorder, recordDecision } from '#audit';
 import { splitMeshKey } from '#mesh';
 import type { CoreContext } from '../core/context.ts';
 import type { Args } from '../core/endpoint.ts';
 
-type Context = Pick<CoreContext, 'store' | 'clock'> & { readonly auditor: Auditor };
+type Context = Pick<CoreContext, 'store' | 'clock'> & {
+  readonly auditor: Auditor;
+  readonly evidence: EvidenceRecorder;
+};
 
 /** Maximum number of service pairs that the leader keeps from one node's mesh report. Further ones are ignored. */
 const maxReportedPairs = 10_000;
@@ -29,15 +32,16 @@ export type MeshReport = Pick<
 
 /** Writes a denied mesh connection to the audit log, with the calling service as the caller. */
 export function auditMeshDenial(
-  { auditor }: Pick<Context, 'auditor'>,
+  context: Pick<Context, 'auditor' | 'evidence'>,
   { Source, Destination, LastAddress }: Pick<MeshTraffic, 'Source' | 'Destination' | 'LastAddress'>,
 ): void {
   const { namespace, name } = splitMeshKey(Destination);
   const caller = { accessorId: '', name: Source || 'no valid mesh certificate', address: LastAddress };
   const call = { operation: 'mesh.connect', capability: 'intention', verb: 'CONNECT', endpoint: Destination };
-  auditor
-    .begin({ ...call, entry: 'rpc', weight: 'none', namespace, object: name, caller })
-    .end({ status: 403, failure: 'denied' });
+  recordDecision(context, {
+    call: { ...call, entry: 'rpc', weight: 'none', kind: 'read', namespace, object: name, caller },
+    outcome: { status: 403, failure: 'denied', deniedBy: 'the intentions of the service mesh' },
+  });
 }
 
 /**

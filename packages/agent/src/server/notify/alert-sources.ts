@@ -19,7 +19,6 @@ import { IssueSources } from '../overview/attention/sources.ts';
 import { type AgentResults, auditCluster, queryAgentsAsServer } from '../posture/audit.ts';
 import { MisplacedAllocFinder } from '../posture/misplaced-allocs.ts';
 import type { NotifyContext } from './context.ts';
-import { recentDenialCount } from './denied-requests.ts';
 
 /** Number of denied requests per minute, on all servers together, from which a notification is sent. */
 const deniedRequestsLimit = 100;
@@ -108,7 +107,7 @@ export class AlertSources {
     );
     const Count = replies.reduce(
       (sum, reply) => sum + (reply.status === 'fulfilled' ? reply.value.Count : 0),
-      recentDenialCount(this.#context),
+      this.#context.denials.recentCount(),
     );
     const item = make(AttentionItem, {
       Kind: 'requests-denied',

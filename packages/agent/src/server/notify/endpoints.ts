@@ -31,7 +31,6 @@ import { type Endpoint, endpoint } from '../core/endpoint.ts';
 import { queryMetaAt } from '../core/query.ts';
 import { withOrigin } from '../overview/attention/origin.ts';
 import type { NotifyContext } from './context.ts';
-import { recentDenialCount } from './denied-requests.ts';
 import { receiverOf, sealTargetSecrets } from './receivers.ts';
 
 /** Maximum number of notification targets in a region. */
@@ -89,7 +88,7 @@ export function notifyEndpoints(context: NotifyContext): readonly Endpoint[] {
         await writes.write('record notification', (tx) => recordPing(tx, Name, { sentAt: clock.nowIso() }));
       return { Index: store.index };
     }),
-    endpoint(Notify_CountDenied, () => ({ Count: recentDenialCount(context) })),
+    endpoint(Notify_CountDenied, () => ({ Count: context.denials.recentCount() })),
   ];
 }
 

@@ -6,7 +6,6 @@ import { formatDuration, make, millisecond, type OperationProgress } from '@sera
 import { AppError, must, type Timer, unlessAborted } from '#base';
 import { hasReason } from '#rpc';
 import { type OperationRow, type StateReader, type Tx, updateOperation } from '#state';
-import { withAudit } from '../authz/audit-calls.ts';
 import { type Stamp, stampFor } from '../core/stamp.ts';
 import type { Activity, OperationContext } from './context.ts';
 import type { OperationRun, OperationStep } from './kind.ts';
@@ -192,7 +191,7 @@ export class Attempt implements Run {
   };
 
   readonly call: Run['call'] = async (method, given) => {
-    const { authorizer, auditor, options, random, self } = this.context;
+    const { authorizer, options, random, self } = this.context;
     const signal = this.#callSignal;
     const { Starter, Namespace } = this.stored();
     const starter = must(Starter, 'starter of the operation');
@@ -205,12 +204,8 @@ export class Attempt implements Run {
       AuthToken,
       Region: options.region,
     } as never);
-    const rpc = { origin: 'local', remoteAddress: '', signal, bindNode: () => undefined } as const;
-    const guard = { caller: authorizer.byReference(starter) };
-    const call = withAudit(auditor, { method, args, rpc, guard, about: {} }, () =>
-      authorizer.lend(AuthToken, starter, () =>
-        unlessAborted(self().call(method, args as never, { signal }), signal),
-      ),
+    const call = authorizer.lend(AuthToken, starter, () =>
+      unlessAborted(self().call(method, args as never, { signal }), signal),
     );
 
     this.#calls.add(call);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Writes the result of an operation to the audit log, where the request that started it only shows that it was accepted.
 
+import { type AuditedCall, recordDecision } from '#audit';
 import type { OperationRow } from '#state';
 import { kindOf, type OperationContext } from './context.ts';
 
@@ -10,8 +11,9 @@ export function auditResult(context: OperationContext, row: OperationRow): void 
   const subject = kindOf(context, row)?.auditedAs?.(row.Args);
   if (!subject || (Status === 'succeeded' && Starter)) return;
 
-  const record = context.auditor.begin({
+  const call: AuditedCall = {
     ...subject,
+    kind: 'change',
     namespace: row.Namespace,
     entry: 'operation',
     weight: 'rescue',
@@ -19,7 +21,10 @@ export function auditResult(context: OperationContext, row: OperationRow): void 
     verb: 'RESULT',
     endpoint: `/v1/operation/${ID}`,
     caller: { accessorId: Starter && 'ID' in Starter ? Starter.ID : '', name: StartedBy, address: '' },
+  };
+  const failure = Status === 'canceled' ? 'canceled' : 'operation-failed';
+  recordDecision(context, {
+    call,
+    outcome: Status === 'succeeded' ? { status: 200 } : { status: 500, failure },
   });
-  if (Status === 'succeeded') record.end({ status: 200 });
-  else record.end({ status: 500, failure: Status === 'canceled' ? 'canceled' : 'operation-failed' });
 }

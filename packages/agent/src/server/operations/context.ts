@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import type { Operation } from '@serai/api';
-import type { Auditor } from '#audit';
+import type { Auditor, EvidenceRecorder } from '#audit';
 import type { RpcCaller } from '#rpc';
 import type { RegionAuthorizer } from '../authz/authorizer.ts';
 import type { CoreContext } from '../core/context.ts';
@@ -14,6 +14,7 @@ export type Activity = Pick<Operation, 'WaitingFor' | 'Progress'>;
 export interface OperationContext extends CoreContext {
   readonly authorizer: RegionAuthorizer;
   readonly auditor: Auditor;
+  readonly evidence: EvidenceRecorder;
   readonly self: () => Pick<RpcCaller, 'call'>;
   /** The kinds of operation that this server knows. Their steps receive the server's whole context. */
   readonly operationKinds: readonly OperationKind<CoreContext>[];

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import type { LoggedCall } from '#audit';
+import type { ServerEvidence } from '#audit';
 import type { VaultClusters } from '#vault';
 import type { ReplicationStatus } from '../acl/regions/replication-status.ts';
 import type { RegionServers } from '../cluster/region-servers.ts';
@@ -28,6 +28,5 @@ export interface OverviewContext extends CoreContext {
   readonly vaults: VaultClusters;
   readonly keyring: Keyring;
   readonly aclReplication: ReplicationStatus;
-  /** Returns the calls that the agent remembers, newest first. */
-  readonly recentCalls: (() => readonly LoggedCall[]) | undefined;
+  readonly serverEvidence: ServerEvidence | undefined;
 }

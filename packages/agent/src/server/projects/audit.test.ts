@@ -2,18 +2,18 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { matcher, noAuditor, RecentCalls, type SearchCriteria } from '#audit';
-import { TestCluster, TestProject, VirtualClock } from '#testing';
+import { matcher, type SearchCriteria } from '#audit';
+import { RecordedEvidence, TestCluster, TestProject, VirtualClock } from '#testing';
 
 test('a release that fails after it was accepted is audited as failed, under both of its names', async (t) => {
   const clock = new VirtualClock();
-  const auditor = new RecentCalls({ auditor: noAuditor, clock });
-  const cluster = await TestCluster.start(t, { clock, dependencies: { auditor } });
+  const serverEvidence = new RecordedEvidence(clock);
+  const cluster = await TestCluster.start(t, { clock, dependencies: { serverEvidence } });
   const project = await new TestProject(cluster).addNode();
   const search = (criteria: SearchCriteria): string[] =>
-    auditor.calls
+    serverEvidence.events
       .filter(matcher(criteria))
-      .map(({ operation, object, error }) => `${operation} ${object}: ${error}`);
+      .map(({ Operation, Object: object, Error: error }) => `${Operation} ${object}: ${error}`);
 
   await project.release('one');
   await project.release('bad');
@@ -21,10 +21,15 @@ test('a release that fails after it was accepted is audited as failed, under bot
 
   for (const operation of ['job.*', 'job.register', 'project.release'])
     assert.deepEqual(search({ operation, outcome: 'failed' }), ['project.release shop: operation failed']);
-  assert.deepEqual(search({ operation: 'project.*', outcome: 'ok' }), []);
+  assert.deepEqual(
+    search({ operation: 'project.*', outcome: 'ok' }),
+    Array(2).fill('project.release shop: '),
+  );
 
   // A changed variable gives the job a new version without a request for it.
   await project.patch({ web__KEY: 'b' });
   await project.idle();
-  assert.deepEqual(search({ operation: 'job.register', outcome: 'ok' }), ['project.environment shop: ']);
+  assert.deepEqual(search({ operation: 'job.register', outcome: 'ok' }).slice(2), [
+    'project.environment shop: ',
+  ]);
 });

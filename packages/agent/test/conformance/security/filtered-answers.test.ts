@@ -5,7 +5,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as api from '@serai/api';
 import { featureAttribute } from '@serai/api';
-import type { LoggedCall } from '#audit';
 import { AppError, must } from '#base';
 import { parseIngressDefinitions } from '#ingress';
 import { frameError } from '#rpc';
@@ -27,7 +26,9 @@ import {
   mockService,
   mockTask,
   mockTaskGroup,
+  RecordedEvidence,
   seraiAttributes,
+  VirtualClock,
 } from '#testing';
 import { AccessGuard } from '../../../src/server/authz/guard.ts';
 import { managementPolicy, tokenById } from '../../../src/server/consul/acl/built-in.ts';
@@ -270,34 +271,16 @@ test('the preview of a stop lists only the closed routes that the caller may rea
   ]);
 });
 
-const callInOther = (operation: string, object: string, time: string): LoggedCall => ({
-  id: operation,
-  time,
-  operation,
-  object,
-  namespace: 'other',
-  status: 200,
-  error: '',
-  stage: '',
-  accessorId: '',
-  name: '',
-  certificate: '',
-  address: '',
-  verb: '',
-  endpoint: '',
-  capability: '',
-  job: '',
-  program: '',
-  explanationId: '',
-  rights: [],
-});
+const callInOther = (Operation: string, name: string, Time: string): api.AuditEvent =>
+  api.make(api.AuditEvent, { ID: Operation, Time, Operation, Object: name, Namespace: 'other', Status: 200 });
 
 test('the overview names only the nodes, volumes, hosts and changes that the caller may read', async (t) => {
-  const calls: LoggedCall[] = [];
-  const all = await region(t, { recentCalls: () => calls });
+  const serverEvidence = new RecordedEvidence(new VirtualClock());
+  const all = await region(t, { serverEvidence });
   const { cluster, token } = all;
   const now = cluster.clock.nowIso();
-  calls.push(callInOther('variable.put', other.Path, now), callInOther('job.dispatch', other.JobID, now));
+  serverEvidence.recent.add(callInOther('variable.put', other.Path, now));
+  serverEvidence.recent.add(callInOther('job.dispatch', other.JobID, now));
   await write(all, (tx) => {
     tx.put('nodes', mockNode({ Name: 'giraffe', Datacenter: 'dc2', SchedulingEligibility: 'ineligible' }));
     tx.put('nodes', mockNode({ Name: 'okapi', Datacenter: 'dc3' }));

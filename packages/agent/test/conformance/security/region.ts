@@ -75,7 +75,7 @@ export interface Region {
 
 export async function region(
   t: TestContext,
-  dependencies: Pick<ServerDependencies, 'recentCalls'> = {},
+  dependencies: Pick<ServerDependencies, 'serverEvidence'> = {},
 ): Promise<Region> {
   const options = { acl: { ...noAcls, enabled: true } };
   const cluster = await TestCluster.start(t, { options, dependencies });

@@ -155,7 +155,7 @@ async function hangDump({ at, run, overview, source, tenant }: Scene): Promise<v
   );
   await run('backup run', tenant);
   const hung = (await overview()).Operations?.find(({ Namespace }) => Namespace === 'lab');
-  assert.equal(hung?.Status, 'running');
+  assert.equal(hung?.Status, 'running', hung?.Errors?.join('\n'));
   assert.match(await run('backup list'), /^\w+ +lab\/data .* never .* no backup$/m);
   await run(`operation cancel ${hung.ID}`, { ...tenant, code: 1 });
   await run(`operation cancel -namespace=lab ${hung.ID}`);

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { Agent } from '#agent';
-import { readCall } from '#audit';
+import { readEvent } from '#audit';
 import { systemClock } from '#base';
 import { type CompiledConfig, compileConfig, loadConfig } from '#config';
 import { noAcls } from '#server';
@@ -103,7 +103,7 @@ test("the guide's audit blocks work with its grep commands and a search, and a t
   const search = await command(['audit', 'search', ...data, '-operation', 'job.*', 'audit.log'], directory);
   assert.match(
     search.ui.out,
-    /anonymous +job\.register +web +default +ok +127\.0\.0\.1\n.* job\.get +nope +default +not found/,
+    /anonymous +job\.register +web +default +ok +127\.0\.0\.1 +-\n.* job\.get +nope +default +not found/,
   );
   assert.equal((await command(['audit', 'verify', ...data, 'audit.log'], directory)).code, 0);
   appendFileSync(join(directory, 'audit.log'), `${found[0]}\n`);
@@ -157,10 +157,10 @@ test('the audit log records who created tokens and who was denied and why, witho
   await agent.stop();
   const calls = log()
     .split('\n')
-    .flatMap((line) => readCall(line) ?? []);
-  const ended = calls.filter(({ status }) => status > 0);
+    .flatMap((line) => readEvent(line) ?? []);
+  const ended = calls.filter(({ Status }) => Status > 0);
   assert.deepEqual(
-    ended.map(({ operation, error }) => [operation, error]),
+    ended.map(({ Operation, Error: error }) => [Operation, error]),
     [
       ['token.bootstrap', ''],
       ['token.create', ''],
@@ -168,8 +168,8 @@ test('the audit log records who created tokens and who was denied and why, witho
       ['job.list', 'authentication failed'],
     ],
   );
-  assert.equal(ended[2]?.accessorId, ended[1]?.object, 'the token that was made is the one that was refused');
-  assert.match(ended[2]?.explanationId ?? '', /^[0-9a-f]{16}$/);
+  assert.equal(ended[2]?.AccessorID, ended[1]?.Object, 'the token that was made is the one that was refused');
+  assert.match(ended[2]?.ExplanationID ?? '', /^[0-9a-f]{16}$/);
   for (const text of ['permission denied', 'authentication failed'])
     assert.ok(
       lines.some((line) => line.includes(text)),

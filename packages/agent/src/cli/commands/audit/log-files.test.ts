@@ -9,7 +9,7 @@ import { systemClock } from '#base';
 import { FakeTerminal } from '#testing';
 import { dispatch } from '../../run.ts';
 
-test("without a file argument, the audit log in the context's data directory is used", async (t) => {
+test("with -local and no file, the audit log in the context's data directory is used", async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'serai-log-'));
   t.after(() => rmSync(directory, { recursive: true, force: true, maxRetries: 10 }));
   const dataDir = join(directory, 'data');
@@ -29,7 +29,7 @@ test("without a file argument, the audit log in the context's data directory is 
   writeFileSync(join(directory, 'context.json'), JSON.stringify(saved), { mode: 0o600 });
   const verify = async (...files: string[]): Promise<FakeTerminal & { readonly code: number }> => {
     const ui = new FakeTerminal();
-    const code = await dispatch(['audit', 'verify', ...files], {
+    const code = await dispatch(['audit', 'verify', '-local', ...files], {
       ui,
       env: { SERAI_CONTEXT: directory },
       cwd: '/',

@@ -10,14 +10,19 @@ import type { CommandContext } from '../../command.ts';
 import { readContext } from '../../context/saved-context.ts';
 import type { FlagSpecs, Flags } from '../../flags.ts';
 
-/** The `-data-dir` flag of the commands that read an audit log. */
+/** The flags with which a command reads one agent's audit log instead of the cluster's. */
 export const auditLogFlags = {
+  local: { kind: 'bool', help: "Read the log of this machine's agent instead of the cluster's." },
   'data-dir': {
     kind: 'text',
     hint: 'path',
-    help: 'Data directory of the agent that wrote the log. Default: the one that "serai up" uses.',
+    help: 'Like -local, for the agent with this data directory.',
   },
 } satisfies FlagSpecs;
+
+/** Whether a command's flags or arguments select files instead of the cluster's audit log. */
+export const readsFiles = (flags: Flags<'data-dir' | 'local'>, args: readonly string[]): boolean =>
+  args.length > 0 || flags.bool('local') || flags.text('data-dir') !== '';
 
 interface LogFiles {
   /** Paths, oldest first. */

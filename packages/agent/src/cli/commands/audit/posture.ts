@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { type PostureFinding, type PostureReport, routes } from '@serai/api';
+import { auditOutcomeOf, type PostureFinding, type PostureReport, routes } from '@serai/api';
 import { parsePolicy, permissionsOfAuditLine, type UsedPermission } from '#acl';
-import { linesOf, outcomeOf, readCall, stages } from '#audit';
 import { AppError, counted, dayMs, systemRandom } from '#base';
 import { scoreOf, unusedPermissionFindings, usageDays, vaultRoleCheck } from '#posture';
 import { apiFlags } from '../../api-flags.ts';
@@ -12,7 +11,8 @@ import { type Api, connect } from '../../connection/api.ts';
 import { type FlagSpecs, type Flags, parseFlags } from '../../flags.ts';
 import { dataFlags, printData, schemaOf } from '../../output/data.ts';
 import { paint } from '../../output/ui.ts';
-import { auditLogFlags, findAuditLogFiles } from './log-files.ts';
+import { type EventQuery, everyKind, gapText, readEvents } from './events.ts';
+import { auditLogFlags } from './log-files.ts';
 
 const levels: Readonly<Record<string, string>> = { high: 'error', medium: 'warning', low: 'note' };
 
@@ -50,26 +50,19 @@ function toSarif({ Findings }: PostureReport): object {
 const maxPolicies = 500;
 
 /**
- * Returns security report findings for the ACL permissions that this machine's audit log shows as unused. `skipped` is
- * the reason if the check could not run.
+ * Returns security report findings for the ACL permissions that the audit log shows as unused. `skipped` is the reason if
+ * the check could not run.
  */
 async function usageFindings(
   context: CommandContext,
-  flags: Flags<'data-dir'>,
+  flags: EventQuery['flags'],
   { client }: Pick<Api, 'client'>,
 ): Promise<{ readonly findings: readonly PostureFinding[]; readonly skipped?: string }> {
-  let files: readonly string[];
-  try {
-    ({ files } = await findAuditLogFiles(context, flags, []));
-  } catch (error) {
+  const rights = await readUsage(context, flags).catch((error: unknown) => {
     // A configuration error continues with a source excerpt.
-    const [headline = ''] = AppError.from(error).message.split('\n');
-    return { findings: [], skipped: headline };
-  }
-  const nowMs = context.clock.nowMs();
-  const { sinceMs, rights } = await readUsage(files, nowMs);
-  if (nowMs - sinceMs < usageDays * dayMs)
-    return { findings: [], skipped: `the audit log covers less than ${usageDays} days` };
+    return AppError.from(error).message.split('\n')[0] ?? '';
+  });
+  if (typeof rights === 'string') return { findings: [], skipped: rights };
   const tokens = (await client.value(routes.aclTokens.list, {})) ?? [];
   const names = ((await client.value(routes.aclPolicies.list, {})) ?? []).slice(0, maxPolicies);
   const policies = [];
@@ -77,27 +70,36 @@ async function usageFindings(
     const { Rules } = await client.value(routes.aclPolicies.get, { params: { name: Name } });
     policies.push(parsePolicy(Rules, { name: Name }));
   }
-  return { findings: unusedPermissionFindings({ sinceMs, rights, nowMs }, { tokens, policies }) };
+  return { findings: unusedPermissionFindings(rights, { tokens, policies }) };
 }
 
+/** Returns the permissions that each token has used, by accessor ID, or why the audit log can't say. */
 async function readUsage(
-  files: readonly string[],
-  nowMs: number,
-): Promise<{ readonly sinceMs: number; readonly rights: ReadonlyMap<string, readonly UsedPermission[]> }> {
-  const rights = new Map<string, UsedPermission[]>();
-  let sinceMs = nowMs;
-  for await (const { text } of linesOf(files)) {
-    const call = readCall(text);
-    const timeMs = Date.parse(call?.time ?? '');
-    if (!call || Number.isNaN(timeMs)) continue;
-    sinceMs = Math.min(sinceMs, timeMs);
-    const counts = call.stage === stages.complete && outcomeOf(call) !== 'denied';
-    if (!counts || nowMs - timeMs > usageDays * dayMs) continue;
-    const known = rights.get(call.accessorId) ?? [];
-    known.push(...(permissionsOfAuditLine(call) ?? []));
-    rights.set(call.accessorId, known);
-  }
-  return { sinceMs, rights };
+  context: CommandContext,
+  flags: EventQuery['flags'],
+): Promise<ReadonlyMap<string, readonly UsedPermission[]> | string> {
+  const sinceMs = context.clock.nowMs() - usageDays * dayMs;
+  const kinds = everyKind(flags, []);
+  const query = { flags, files: [], criteria: { kinds, untilMs: sinceMs }, limit: 1 };
+  let isOldEnough = false;
+  await readEvents(context, query, (events) => {
+    isOldEnough = events.length > 0;
+  });
+  if (!isOldEnough) return `the audit log covers less than ${usageDays} days`;
+
+  const used = new Map<string, Map<string, UsedPermission>>();
+  const period = { ...query, criteria: { kinds, sinceMs }, limit: 0 };
+  const { coverage } = await readEvents(context, period, (events) => {
+    for (const event of events.filter((each) => auditOutcomeOf(each) !== 'denied')) {
+      const known = used.get(event.AccessorID) ?? new Map<string, UsedPermission>();
+      for (const permission of permissionsOfAuditLine(event) ?? [])
+        known.set(JSON.stringify(permission), permission);
+      used.set(event.AccessorID, known);
+    }
+  });
+  const [gap] = coverage?.Gaps ?? [];
+  if (gap) return `the audit log lacks ${gapText(gap)}`;
+  return new Map([...used].map(([id, permissions]) => [id, [...permissions.values()]]));
 }
 
 /**
@@ -151,8 +153,8 @@ export const command = defineCommand({
   usage: 'audit posture [options]',
   help: `
 Reports security findings: it checks the configuration of every agent, and the cluster's tokens, policies, jobs and keys. Each finding
-says where it is, why it matters, and how to fix it. If an agent's audit log is on this machine, it also reports permissions that
-nobody has used in 30 days. If tasks log in to Vault, set VAULT_ADDR and VAULT_TOKEN so that Vault's roles can be checked.
+says where it is, why it matters, and how to fix it. It also reports permissions that nobody has used in 30 days, according to the
+audit log. If tasks log in to Vault, set VAULT_ADDR and VAULT_TOKEN so that Vault's roles can be checked.
 Notes on servers' disks, pending reboots and old builds affect neither the score nor the exit code.
 
 For CI and scheduled runs, it exits with 1 if a finding outside the baseline has at least the severity of -fail.`,

@@ -5,8 +5,10 @@ import { basename, join, resolve } from 'node:path';
 import { linesOf, loadHead, publicKeyFile, readPublicKey, type Verdict, Verifier } from '#audit';
 import { AppError } from '#base';
 import { type CommandContext, defineCommand } from '../../command.ts';
+import { connect } from '../../connection/api.ts';
 import type { Flags } from '../../flags.ts';
-import { auditLogFlags, findAuditLogFiles } from './log-files.ts';
+import { auditLogFlags, findAuditLogFiles, readsFiles } from './log-files.ts';
+import { verifyCluster } from './verify-cluster.ts';
 
 /** Maximum number of findings that audit log verification prints. Further ones are only counted. */
 const maxShownFindings = 100;
@@ -15,15 +17,14 @@ const maxShownFindings = 100;
 export const command = defineCommand({
   usage: 'audit verify [options] [file ...]',
   help: `
-Verifies that an audit log has not been tampered with. Each line contains the hash of the previous one, and the agent
-signs the chain every few seconds. The command reports lines that were changed, removed, reordered or inserted, and
-exits with 1 if there are any.
+Verifies that the cluster's audit log has not been tampered with. Every server checks the hash chains and signatures of its
+copy, and the copies are compared. The command exits with 1 if a line or a file was changed or removed, and with 2 if a
+server could not be asked. It lists the periods that were deleted by the retention or never recorded, which are no fault.
 
-Without files, it reads the log of the agent that "serai up" started. Rotated files are included, oldest first.
-
-Anyone who can write to the agent's data directory can also sign. Keep a copy of its audit/public-key.pem elsewhere
-and pass it with -key, and ship the log to another machine as well.`,
-  usesApi: false,
+With -local, -key or files, it verifies one agent's own log instead, and reports the lines that were changed, removed,
+reordered or inserted. Rotated files are included, oldest first. Anyone who can write to the agent's data directory can
+also sign that log, so keep a copy of its audit/public-key.pem elsewhere, and pass it with -key.`,
+  usesApi: true,
   flagsAnywhere: true,
   flags: {
     ...auditLogFlags,
@@ -38,6 +39,8 @@ and pass it with -key, and ship the log to another machine as well.`,
     },
   },
   run: async (context, flags, args) => {
+    if (!readsFiles(flags, args) && !flags.has('key') && !flags.has('allow-unsigned'))
+      return await verifyCluster(context, connect(context, flags));
     const { files, directory, whole } = await findAuditLogFiles(context, flags, args);
     const publicKey = await findKey(context, flags, directory);
     const end = whole ? await loadHead(directory) : undefined;

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { allRoutes, needsOf } from '@serai/api';
 import { describeAction } from '#acl';
-import { operationName } from '#audit';
+import { operationOfRoute } from '#audit';
 import { actionsForOperation, type RequiredActions } from './operation-actions.ts';
 
 function textOf(need: RequiredActions): string {
@@ -46,7 +46,7 @@ test('operation names from the audit log resolve to their required permissions',
 
 test('each HTTP API operation is explained, or returns an error that says what to query instead', () => {
   for (const route of allRoutes) {
-    const operation = operationName(route.name);
+    const { operation } = operationOfRoute(route);
     if (needsOf(route) === 'by_operation') assert.throws(() => needs(operation), /kind of operation/);
     else if (needsOf(route) === 'by_kind') assert.throws(() => needs(operation), /list operation/);
     else assert.notEqual(needs(`${operation} on node pool x`), undefined, operation);

@@ -3,7 +3,7 @@
 
 import { allRoutes, needsOf, type Permission, type Requirement } from '@serai/api';
 import type { Action } from '#acl';
-import { operationName } from '#audit';
+import { operationOfRoute } from '#audit';
 import { AppError } from '#base';
 import { actionForPermission } from '../../authz/requirement.ts';
 
@@ -17,7 +17,10 @@ export type RequiredActions =
   | { readonly allOf: readonly RequiredActions[] }
   | undefined;
 
-const requirements = new Map(allRoutes.map((route) => [operationName(route.name), needsOf(route)]));
+/** Of the routes that share an operation's name, the first decides. */
+const requirements = new Map(
+  allRoutes.toReversed().map((route) => [operationOfRoute(route).operation, needsOf(route)]),
+);
 const pattern = /^([a-z-]+\.[a-z-]+)(?:\s+(.*))?$/s;
 const named = /\b(node[ _]pool|namespace|variable)\s+(?:"([^"]*)"|(\S+))/g;
 

@@ -33,6 +33,6 @@ export const claimedDomainRule: AdmissionRule = {
       if (!nearest || nearest.Namespace === namespace || nearest.Name === host) return [];
       return `${host} is below ${nearest.Name}, which another namespace publishes: use another name, or an operator can assign it with "serai ingress reserve -namespace=${namespace} ${host}"`;
     });
-    return { errors: errors.slice(0, maxReportedHosts) };
+    return { errors: errors.slice(0, maxReportedHosts), deniedBy: ['the host names of another namespace'] };
   },
 };

@@ -7,7 +7,7 @@ export const namespaceRule: AdmissionRule = {
   name: 'namespace',
   check: (job, { state }) => {
     const found = state.namespace(job.Namespace);
-    if (found) return { errors: checkJobInNamespace(job, found) };
+    if (found) return { errors: checkJobInNamespace(job, found), deniedBy: [`namespace ${found.Name}`] };
     const [id, name] = [job.ID, job.Namespace].map((text) => JSON.stringify(text));
     return { errors: [`job ${id} is in nonexistent namespace ${name}`] };
   },

@@ -3,20 +3,20 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
+  AuditEvent,
   Job_Deregister,
   Job_Scale,
   make,
   Project_Control,
   Project_Down,
   Project_Scale,
-  RecentCall,
 } from '@serai/api';
 import { must } from '#base';
 import { mockJob, mockProjectJob, mockTaskGroup, TestCluster, TestProject } from '#testing';
 import { changeTimeline } from './changes.ts';
 
 /** Returns the entries about jobs, the oldest first. */
-const history = ({ state }: TestCluster, calls: readonly RecentCall[] = []): string[] =>
+const history = ({ state }: TestCluster, calls: readonly AuditEvent[] = []): string[] =>
   changeTimeline(state, { sinceMs: 0, jobId: '', namespace: '*', calls })
     .filter(({ Kind }) => Kind !== 'node')
     .map(({ Kind, What }) => `${Kind} ${What}`)
@@ -25,10 +25,10 @@ const history = ({ state }: TestCluster, calls: readonly RecentCall[] = []): str
 test("each action on a project is one entry in the project's terms, and a refused one is none", async (t) => {
   const cluster = await TestCluster.start(t);
   const project = await new TestProject(cluster).addNode();
-  const calls: RecentCall[] = [];
+  const calls: AuditEvent[] = [];
   const record = (Operation: string, name = 'shop', fields = {}): void => {
     calls.push(
-      make(RecentCall, {
+      make(AuditEvent, {
         Time: cluster.clock.nowIso(),
         Namespace: 'default',
         Object: name,
@@ -87,8 +87,8 @@ test("a project's job that is changed directly is listed in the same terms", asy
 test('a stop during a release, and a value that nothing rolls out, have entries of their own', async (t) => {
   const cluster = await TestCluster.start(t);
   const project = await new TestProject(cluster).addNode();
-  const call = (Operation: string): RecentCall =>
-    make(RecentCall, {
+  const call = (Operation: string): AuditEvent =>
+    make(AuditEvent, {
       Time: cluster.clock.nowIso(),
       Namespace: 'default',
       Object: 'shop',

@@ -2,7 +2,7 @@
 // Merges the traces that one action leaves, such as a request, a job version and a scaling event, into one entry. The
 // entries of a Compose project name its releases and services. Pure.
 
-import { type Change, isOperationOpen, type Job, type RecentCall } from '@serai/api';
+import { type AuditEvent, type Change, isOperationOpen, type Job } from '@serai/api';
 import { findTaskGroup, isProjectJob, releaseChanges } from '#model';
 import { findProject, jobKey, type OperationRow, type ReleaseRow, type StateReader } from '#state';
 
@@ -20,7 +20,7 @@ export type ProjectOperation = OperationRow<
 interface Version {
   readonly change: Change;
   readonly job: Job;
-  readonly call: RecentCall | undefined;
+  readonly call: AuditEvent | undefined;
 }
 
 interface Traces {
@@ -70,7 +70,7 @@ export function mergeActions(state: StateReader, { versions, operations, others 
 }
 
 /** Whether an operation made a call in its starter's name, as a purge does to delete volumes. Such a call has no address. */
-export const isStepOf = (row: ProjectOperation, call: RecentCall): boolean =>
+export const isStepOf = (row: ProjectOperation, call: AuditEvent): boolean =>
   call.Address === '' &&
   call.Namespace === row.Namespace &&
   call.TokenName === row.StartedBy &&

@@ -2,8 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type ACLTokenResponse, Job_Scale, make, RecentCall, Resources } from '@serai/api';
-import { type AuditedCall, noAuditor, RecentCalls } from '#audit';
+import { type ACLTokenResponse, AuditEvent, Job_Scale, make, Resources } from '@serai/api';
 import { aclCluster, mockJob, mockTask, mockTaskGroup, TestCluster } from '#testing';
 import { changeTimeline } from './changes.ts';
 
@@ -30,24 +29,20 @@ test("the timeline shows each version's differences from the previous one, and w
   await cluster.advance(60_000);
   await cluster.run(web('web:1.5', 512));
   const at = new Date(cluster.job('web').SubmitTime / 1e6).toISOString();
-  const call = (fields: Partial<RecentCall>): RecentCall =>
-    make(RecentCall, { Time: at, Namespace: 'default', TokenName: 'anna', AccessorID: 'a1', ...fields });
+  const call = (fields: Partial<AuditEvent>): AuditEvent =>
+    make(AuditEvent, { Time: at, Namespace: 'default', TokenName: 'anna', AccessorID: 'a1', ...fields });
   const calls = [
     // Without ACLs, a version records no accessor ID.
     call({ Operation: 'job.register', Object: 'web', AccessorID: '' }),
     call({ Operation: 'policy.put', Object: 'reader', TokenName: 'root' }),
     call({ Operation: 'policy.put', Object: 'other', Error: 'permission denied' }),
     call({ Operation: 'token.one-time' }),
-    call({ Operation: 'agent.keyring-list' }),
   ];
   const all = changeTimeline(cluster.state, { sinceMs: 0, jobId: '', namespace: '*', calls });
   const texts = all.map(({ Kind, Object: name, What, Who }) => `${Kind} ${name}: ${What} by ${Who}`);
   assert.ok(texts.includes('policy reader: saved by root'));
   assert.ok(texts.some((text) => text.startsWith('node ')));
-  assert.ok(
-    !texts.some((text) => /one.time|keyring/.test(text)),
-    'a link to sign in and a look change nothing',
-  );
+  assert.ok(!texts.some((text) => /one.time/.test(text)), 'a link to sign in changes nothing');
   const [newest = '', first = ''] = texts.filter((text) => text.startsWith('job '));
   assert.match(newest, /^job web: version 1: .*image web:1\.4 → web:1\.5.* by anna$/);
   assert.match(newest, /MemoryMB 256 → 512/);
@@ -55,35 +50,6 @@ test("the timeline shows each version's differences from the previous one, and w
   assert.equal(first, 'job web: version 0: new by ');
   const ofJob = changeTimeline(cluster.state, { sinceMs: 0, jobId: 'web', namespace: 'default', calls });
   assert.deepEqual(new Set(ofJob.map(({ Kind }) => Kind)), new Set(['job']));
-});
-
-test('changes, denials and secret reads are recorded, but other reads are not', async (t) => {
-  const cluster = await TestCluster.start(t);
-  const recent = new RecentCalls({ auditor: noAuditor, clock: cluster.clock });
-  const call = (operation: string, weight: AuditedCall['weight'], status = 200): void => {
-    const caller = { accessorId: 'a1', address: '' };
-    const verb = weight === 'read' ? 'GET' : 'PUT';
-    const record = recent.begin({
-      entry: 'http',
-      weight,
-      operation,
-      verb,
-      caller,
-      capability: '',
-      endpoint: '',
-      object: '',
-      namespace: 'default',
-    });
-    record.end(status === 200 ? { status } : { status, failure: 'denied' });
-  };
-  call('job.register', 'write');
-  call('job.list', 'read');
-  call('variable.read', 'read');
-  call('job.get', 'read', 403);
-  assert.deepEqual(
-    recent.calls.map(({ operation, error }) => `${operation} ${error}`),
-    ['job.get permission denied', 'variable.read ', 'job.register '],
-  );
 });
 
 test('starting a stopped job is listed as a start', async (t) => {
@@ -99,10 +65,10 @@ test('starting a stopped job is listed as a start', async (t) => {
 test('a version or scaling is credited to the closest call', async (t) => {
   const cluster = await TestCluster.start(t);
   await cluster.addNode();
-  const calls: RecentCall[] = [];
+  const calls: AuditEvent[] = [];
   const record = async (Operation: string, TokenName: string): Promise<void> => {
     const Time = new Date(cluster.clock.nowMs()).toISOString();
-    calls.unshift(make(RecentCall, { Time, Namespace: 'default', Object: 'web', Operation, TokenName }));
+    calls.unshift(make(AuditEvent, { Time, Namespace: 'default', Object: 'web', Operation, TokenName }));
     await cluster.advance(2000);
   };
   await cluster.run(mockJob({ ID: 'web', TaskGroups: [mockTaskGroup({ Name: 'g', Count: 1 })] }));
@@ -122,7 +88,7 @@ test('a version or scaling is credited to the closest call', async (t) => {
 
 test('simultaneous changes are credited to the tokens that made them', async (t) => {
   const { cluster, root, value } = await aclCluster(t);
-  const calls: RecentCall[] = [];
+  const calls: AuditEvent[] = [];
   const send = async (TokenName: string, Operation: string, line: string, body?: object): Promise<void> => {
     const { SecretID, AccessorID } = await value<ACLTokenResponse>(root, 'PUT /v1/acl/token', {
       Type: 'management',
@@ -130,7 +96,7 @@ test('simultaneous changes are credited to the tokens that made them', async (t)
     await value(SecretID, line, body);
     const Time = cluster.clock.nowIso();
     calls.unshift(
-      make(RecentCall, { Time, Namespace: 'default', Object: 'web', Operation, TokenName, AccessorID }),
+      make(AuditEvent, { Time, Namespace: 'default', Object: 'web', Operation, TokenName, AccessorID }),
     );
   };
   const Tasks = [{ Name: 't', Driver: 'exec', Config: { command: '/bin/true' } }];
@@ -154,7 +120,7 @@ test('simultaneous changes are credited to the tokens that made them', async (t)
 test("a version that no token created is not credited to a nearby token's call", async (t) => {
   const cluster = await TestCluster.start(t);
   const call = { Namespace: 'default', Object: 'web', Operation: 'job.register', AccessorID: 'a1' };
-  const calls = [make(RecentCall, { ...call, Time: cluster.clock.nowIso() })];
+  const calls = [make(AuditEvent, { ...call, Time: cluster.clock.nowIso() })];
   await cluster.run(mockJob({ ID: 'web' }));
   const [version] = changeTimeline(cluster.state, { sinceMs: 0, jobId: 'web', namespace: '*', calls });
   assert.deepEqual([version?.What, version?.Who], ['version 0: new', '']);
@@ -166,7 +132,7 @@ test('a purge is listed as one, without the versions of the purged job', async (
   await cluster.run(mockJob({ ID: 'web' }));
   await cluster.stopJob('web', { purge: true });
   const call = { Namespace: 'default', Object: 'web', Operation: 'job.deregister', Purge: true };
-  const calls = [make(RecentCall, { ...call, Time: cluster.clock.nowIso() })];
+  const calls = [make(AuditEvent, { ...call, Time: cluster.clock.nowIso() })];
   await cluster.run(mockJob({ ID: 'web' }));
   const all = changeTimeline(cluster.state, { sinceMs: 0, jobId: 'web', namespace: '*', calls });
   assert.deepEqual(all.map(({ What }) => What).sort(), ['purged', 'version 0: new']);

@@ -2,7 +2,8 @@
 // The change timeline. Job versions, scaling events and node events come from the tables. Everything else, and who made
 // each change, comes from the servers' recent calls.
 
-import { type Change, isOperationOpen, type Job, type JobDiff, type RecentCall } from '@serai/api';
+import { type AuditEvent, type Change, isOperationOpen, type Job, type JobDiff } from '@serai/api';
+import { objectText } from '#audit';
 import { diffJobs, isProjectJob, isSameJob, jobBytes } from '#model';
 import { isProjectOperation, type StateReader } from '#state';
 import { isStepOf, mergeActions, type ProjectOperation } from './actions.ts';
@@ -22,7 +23,7 @@ interface ChangesQuery {
   /** Empty for all changes. */
   readonly jobId: string;
   readonly namespace: string;
-  readonly calls: readonly RecentCall[];
+  readonly calls: readonly AuditEvent[];
 }
 
 /** Returns the cluster overview's timeline of recent changes, newest first. Each action is one entry. */
@@ -54,7 +55,7 @@ function isWanted({ jobId, namespace }: ChangesQuery, of: { Namespace: string; J
   return (jobId === '' || of.JobID === jobId) && (namespace === '*' || of.Namespace === namespace);
 }
 
-function who({ TokenName, AccessorID }: Pick<RecentCall, 'TokenName' | 'AccessorID'>): string {
+function who({ TokenName, AccessorID }: Pick<AuditEvent, 'TokenName' | 'AccessorID'>): string {
   return TokenName || (AccessorID === 'anonymous' ? '' : AccessorID.slice(0, 8));
 }
 
@@ -63,7 +64,7 @@ const scaleOperation = 'scaling.scale-job';
 /** The operations that can create a job version. */
 const versionOperations = ['job.register', 'job.revert', 'job.update', 'job.deregister', scaleOperation];
 
-function successfulCalls({ calls }: ChangesQuery, operations: readonly string[]): RecentCall[] {
+function successfulCalls({ calls }: ChangesQuery, operations: readonly string[]): AuditEvent[] {
   return calls.filter(({ Operation, Error: error }) => error === '' && operations.includes(Operation));
 }
 
@@ -72,11 +73,11 @@ function successfulCalls({ calls }: ChangesQuery, operations: readonly string[])
  * recorded token, all nearby calls must have the same one, because time alone can't tell overlapping calls apart.
  */
 function closestCall(
-  calls: readonly RecentCall[],
+  calls: readonly AuditEvent[],
   job: Pick<Job, 'Namespace' | 'ID' | 'NomadTokenID'>,
   atMs: number,
-): RecentCall | undefined {
-  const distanceMs = ({ Time }: RecentCall): number => Math.abs(Date.parse(Time) - atMs);
+): AuditEvent | undefined {
+  const distanceMs = ({ Time }: AuditEvent): number => Math.abs(Date.parse(Time) - atMs);
   const nearby = calls
     .filter(
       (call) => call.Object === job.ID && call.Namespace === job.Namespace && distanceMs(call) < sameMomentMs,
@@ -86,7 +87,7 @@ function closestCall(
   return new Set(nearby.map(({ AccessorID }) => AccessorID)).size === 1 ? nearby[0] : undefined;
 }
 
-function author(call: RecentCall | undefined): Pick<Change, 'Who' | 'AccessorID'> {
+function author(call: AuditEvent | undefined): Pick<Change, 'Who' | 'AccessorID'> {
   return { Who: call ? who(call) : '', AccessorID: call?.AccessorID ?? '' };
 }
 
@@ -94,7 +95,7 @@ function author(call: RecentCall | undefined): Pick<Change, 'Who' | 'AccessorID'
 function versions(
   state: StateReader,
   wanted: ChangesQuery,
-): { change: Change; job: Job; call: RecentCall | undefined }[] {
+): { change: Change; job: Job; call: AuditEvent | undefined }[] {
   const candidates = successfulCalls(wanted, versionOperations).filter(({ Purge }) => !Purge);
   const anonymous = candidates.filter(({ AccessorID }) => ['', 'anonymous'].includes(AccessorID));
   const found: { readonly job: Job; readonly atMs: number }[] = [];
@@ -238,7 +239,7 @@ function nodeEvents(state: StateReader, { sinceMs }: ChangesQuery): Change[] {
 
 /** Operations that the tables already cover, or that change nothing. */
 const notChanges =
-  /^(job\.(register|revert|update|plan|validate|parse|evaluate)|scaling\.scale-job|project\.environment|node\.(drain|eligibility)|variable\.(read|get)|token\.(get|one-time)|agent\.keyring-list|operator\.snapshot-save|acl-sessions\.|sentinel\.test|fs\.|search\.|service\.(delete-by|upsert)|consul\.(agent|session|coordinate)\.)/;
+  /^(job\.(register|revert|update|evaluate)|scaling\.scale-job|project\.environment|node\.(drain|eligibility)|token\.one-time|acl-sessions\.|service\.delete-by|(consul\.)?session\.|consul\.agent\.|pki\.renew|server-join\.)/;
 
 const singular: Readonly<Record<string, string>> = {
   volumes: 'volume',
@@ -296,7 +297,7 @@ function calls(state: StateReader, wanted: ChangesQuery): Change[] {
         Kind: kind,
         Operation: call.Operation,
         Namespace: call.Namespace,
-        Object: nameOf(state, kind, call),
+        Object: call.Operation === 'alloc.exec' ? objectText(call) : nameOf(state, kind, call),
         What:
           (deed === 'deregister' && kind !== 'job' ? 'deregistered' : verbs[deed]) ??
           deed.replaceAll('-', ' '),
@@ -307,8 +308,10 @@ function calls(state: StateReader, wanted: ChangesQuery): Change[] {
     });
 }
 
-/** Returns the name of a token, role, host volume or deployment if it still exists, and otherwise the ID. */
-function nameOf(state: StateReader, kind: string, { Object: id, Namespace: namespace }: RecentCall): string {
+/** Returns the name of a call's object if the call or the state has it, and otherwise the ID. */
+function nameOf(state: StateReader, kind: string, call: AuditEvent): string {
+  const { Object: id, Namespace: namespace } = call;
+  if (call.ObjectName) return call.ObjectName;
   const deployment = kind === 'deployment' ? state.get('deployments', id) : undefined;
   if (deployment?.Namespace === namespace) return `${deployment.JobID} version ${deployment.JobVersion}`;
   if (kind === 'volume') return state.get('hostVolumes', id)?.Name || id;

@@ -1,17 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
-// Overview.Changes and Overview.RecentCalls: who did what, filtered by the caller's permissions.
+// Overview.Changes: who did what, filtered by the caller's permissions.
 
-import {
-  type Change,
-  Overview_Changes,
-  Overview_RecentCalls,
-  Overview_ServerCalls,
-  type RecentCall,
-} from '@serai/api';
-import { searchNamesOf } from '#audit';
-import { AppError } from '#base';
+import { type Change, Overview_Changes, Overview_ServerCalls } from '@serai/api';
 import type { AccessGuard } from '../../authz/guard.ts';
-import { type Args, type Endpoint, endpoint } from '../../core/endpoint.ts';
+import { type Endpoint, endpoint } from '../../core/endpoint.ts';
 import { queryMetaAt } from '../../core/query.ts';
 import type { OverviewContext } from '../context.ts';
 import { changeTimeline } from './changes.ts';
@@ -19,13 +11,8 @@ import { fetchRegionCalls, localRecentCalls } from './recent.ts';
 
 /** Default period of the change timeline, in milliseconds. */
 const usualMs = 24 * 3_600_000;
-/** Maximum number of recent calls in one response. */
-const maxCalls = 500;
 
-/**
- * Returns the RPC endpoints that show operators who did what in the cluster: the timeline of recent changes
- * (Overview.Changes) and the recent API calls.
- */
+/** Returns the RPC endpoints of the timeline of recent changes. */
 export function changesEndpoints(context: OverviewContext): readonly Endpoint[] {
   const sinceOf = (ns: number): number => (ns > 0 ? ns / 1e6 : context.clock.nowMs() - usualMs);
   return [
@@ -35,7 +22,7 @@ export function changesEndpoints(context: OverviewContext): readonly Endpoint[] 
     })),
     endpoint(Overview_Changes, async (args, { guard, signal }) => {
       const isVisible = visibleTo(guard);
-      const { calls } = await fetchRegionCalls(context, { token: args.AuthToken, signal });
+      const calls = await fetchRegionCalls(context, { token: args.AuthToken, signal });
       const state = context.store.snapshot();
       const wanted = {
         sinceMs: sinceOf(args.Since),
@@ -46,11 +33,6 @@ export function changesEndpoints(context: OverviewContext): readonly Endpoint[] 
         ),
       };
       return { Changes: changeTimeline(state, wanted).filter(isVisible), ...queryMetaAt(state.index) };
-    }),
-    endpoint(Overview_RecentCalls, async (args, { signal }) => {
-      const { calls, silent } = await fetchRegionCalls(context, { token: args.AuthToken, signal });
-      const Calls = calls.filter(matcher(args, sinceOf(args.Since))).slice(0, maxCalls);
-      return { Recent: { Calls, Silent: [...silent] }, ...queryMetaAt(context.store.index) };
     }),
   ];
 }
@@ -81,23 +63,5 @@ function visibleTo(guard: AccessGuard): (of: Pick<Change, 'Kind' | 'Namespace' |
     const visible = known.get(Namespace) ?? guard.has('read-job', Namespace);
     known.set(Namespace, visible);
     return visible;
-  };
-}
-
-function matcher(
-  { Operation, Outcome, Accessor }: Args<typeof Overview_RecentCalls>,
-  sinceMs: number,
-): (call: RecentCall) => boolean {
-  if (!['', 'ok', 'denied', 'failed'].includes(Outcome))
-    throw new AppError('invalid', 'outcome must be ok, denied or failed');
-  const prefix = Operation.replace(/\*$/, '');
-  const isWanted = (name: string): boolean =>
-    prefix === Operation ? name === Operation : name.startsWith(prefix);
-  return (call) => {
-    if (Date.parse(call.Time) < sinceMs || !call.AccessorID.startsWith(Accessor)) return false;
-    if (Operation !== '' && !searchNamesOf(call.Operation).some(isWanted)) return false;
-    const isDenied = call.Status === 401 || call.Status === 403;
-    const outcome = isDenied ? 'denied' : call.Error === '' ? 'ok' : 'failed';
-    return Outcome === '' || Outcome === outcome;
   };
 }

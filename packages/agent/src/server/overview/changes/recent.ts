@@ -1,51 +1,22 @@
 // SPDX-License-Identifier: MPL-2.0
-// Collects the recent API calls of all servers in the region.
+// Collects the recent changes that the servers of the region remember.
 
-import { make, Overview_ServerCalls, type RecentCall } from '@serai/api';
-import { type LoggedCall, objectText } from '#audit';
+import { type AuditEvent, make, Overview_ServerCalls } from '@serai/api';
 import type { OverviewContext } from '../context.ts';
 
-/** Timeout for fetching another server's recent calls, in milliseconds. */
+/** Timeout for fetching another server's recent changes, in milliseconds. */
 const fetchTimeoutMs = 3_000;
 
-/** Returns this server's recent API calls. */
-export function localRecentCalls({ recentCalls, options }: OverviewContext): RecentCall[] {
-  return (recentCalls?.() ?? []).map((call) => toApiCall(call, options.name));
-}
+/** Returns the recent changes that this server remembers. */
+export const localRecentCalls = ({ serverEvidence }: OverviewContext): readonly AuditEvent[] =>
+  serverEvidence?.recent.events ?? [];
 
-function toApiCall(call: LoggedCall, agent: string): RecentCall {
-  return {
-    ID: call.id,
-    Time: call.time,
-    Operation: call.operation,
-    ...(call.purge && { Purge: true }),
-    Object: call.operation === 'alloc.exec' ? objectText(call) : call.object,
-    Namespace: call.namespace,
-    AccessorID: call.accessorId,
-    TokenName: call.name,
-    Address: call.address,
-    Status: call.status,
-    Error: call.error,
-    ExplanationID: call.explanationId,
-    Agent: agent,
-  };
-}
-
-/** The recent API calls of all servers in the region. */
-interface RegionCalls {
-  /** newest first */
-  readonly calls: readonly RecentCall[];
-  /** Names of the servers that did not respond. */
-  readonly silent: readonly string[];
-}
-
-/** Fetches and merges the recent API calls of all servers in the region. */
+/** Fetches and merges the recent changes of all servers in the region, newest first. */
 export async function fetchRegionCalls(
   context: OverviewContext,
   of: { readonly token: string; readonly signal: AbortSignal },
-): Promise<RegionCalls> {
+): Promise<AuditEvent[]> {
   const args = make(Overview_ServerCalls.request, { Region: context.options.region, AuthToken: of.token });
-  const silent: string[] = [];
   const answers = await Promise.all(
     context.servers.livePeers.map((peer) =>
       context.calls
@@ -53,14 +24,11 @@ export async function fetchRegionCalls(
         .call(Overview_ServerCalls, args, { signal: of.signal, timeoutMs: fetchTimeoutMs })
         .then(
           ({ Calls }) => Calls ?? [],
-          () => {
-            silent.push(peer.name);
-            return [];
-          },
+          () => [],
         ),
     ),
   );
-  // Both servers record a forwarded call.
+  // A server that has restarted remembers the others' changes too.
   const known = new Map([...answers.flat(), ...localRecentCalls(context)].map((call) => [call.ID, call]));
-  return { calls: [...known.values()].sort((a, b) => (a.Time < b.Time ? 1 : -1)), silent };
+  return [...known.values()].sort((a, b) => (a.Time < b.Time ? 1 : -1));
 }

@@ -40,6 +40,13 @@ export class ThreeMachines extends Places {
     return machines;
   }
 
+  /** Switches on another empty machine, such as a client or a laptop. */
+  async another(name: string, number: number): Promise<Place> {
+    const place = this.add({ name, number });
+    await place.switchOn();
+    return place;
+  }
+
   /** Joins a machine through a server, and returns the output. */
   async join(place: Place, server: Place, role: 'server' | 'client'): Promise<string> {
     const token = /serai-1-[^@\s]+/.exec(await ok(server, `serai join-token create -role=${role}`))?.[0];

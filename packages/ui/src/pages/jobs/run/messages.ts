@@ -115,8 +115,11 @@ export interface PolicyFailure {
   readonly policy: string;
   /** The line of the policy that failed, if known. */
   readonly line: number | undefined;
+  readonly description: string;
   readonly message: string;
-  /** The printed messages and the rule trace, which may contain values from the job. */
+  /** What the policy printed. */
+  readonly output: string;
+  /** The rule trace, which may contain values from the job. */
   readonly trace: string;
 }
 
@@ -128,7 +131,11 @@ export function parsePolicyFailures(text: string): {
   const [rest = '', ...parts] = text.split(/(?:\* )?([a-zA-Z0-9-]+) : Result: false[^\n]*\n/);
   const failures = parts.flatMap((policy, at) => {
     if (at % 2 === 1) return [];
-    const [first = '', ...trace] = (parts[at + 1] ?? '').trim().split('\n');
+    const report = parts[at + 1] ?? '';
+    const [described = '', description = ''] = /^\s*Description: (.*)/.exec(report) ?? [];
+    const [printed = '', output = ''] =
+      /\nPrint messages:\n(.*?)(?=\n\n[A-Z]+ - [\w-]+:\d|$)/s.exec(report) ?? [];
+    const [first = '', ...trace] = report.replace(described, '').replace(printed, '').trim().split('\n');
     const [, errorLine, message = first] = /^[\w-]+:(\d+):\d+: (.*)/.exec(first) ?? [];
     // The trace ends with the innermost expression that was false.
     const line = errorLine ?? [...trace.join('\n').matchAll(/FALSE - [\w-]+:(\d+):/g)].at(-1)?.[1];
@@ -136,7 +143,9 @@ export function parsePolicyFailures(text: string): {
       {
         policy,
         line: line === undefined ? undefined : Number(line),
+        description,
         message,
+        output: output.trim(),
         trace: trace.join('\n').trim(),
       },
     ];

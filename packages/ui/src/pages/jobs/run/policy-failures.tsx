@@ -45,13 +45,14 @@ function Failure({
   readonly tone: Severity;
   readonly failure: PolicyFailure;
 }): JSX.Element {
-  const { policy, line, message, trace } = failure;
-  // Without permission to read the policy, only the server's message is shown.
+  const { policy, line, description, message, output, trace } = failure;
+  // Without permission to read the policy, its failing line is not shown.
   const { value } = useLive(routes.sentinel.get, { params: { name: policy } });
   const source = line === undefined ? undefined : value?.Policy?.split('\n')[line - 1]?.trim();
   return (
     <Notice tone={tone} title={strings.policyFailed(policy)}>
-      {value?.Description && <p>{value.Description}</p>}
+      {description !== '' && <p>{description}</p>}
+      {output !== '' && <pre class="lines long">{output}</pre>}
       <p>{message}</p>
       {source && (
         <p>

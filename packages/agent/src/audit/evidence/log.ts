@@ -1,0 +1,173 @@
+// SPDX-License-Identifier: MPL-2.0
+// A server's part of the cluster's audit log: it writes its own events, and keeps the log within its retention.
+
+import { existsSync } from 'node:fs';
+import { readFile, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import {
+  type Conditions,
+  fileSystemUsage,
+  hourMs,
+  SerialQueue,
+  type Startable,
+  type Timer,
+  writeFileAtomic,
+} from '#base';
+import type { AuditLogDependencies } from '../audit-log.ts';
+import { SinkQueue } from '../sinks/sink-queue.ts';
+import { type Gap, gapsOf } from './coverage.ts';
+import { dueToDrop, retentionCondition, retentionWarning } from './retention.ts';
+import { EvidenceStore } from './store.ts';
+import { SegmentWriter, type WriterOptions } from './writer.ts';
+
+/** The directory of the cluster's audit log in a server's directory. */
+export const evidenceDirectory = 'audit';
+/** The file that holds the time since which nothing was recorded, until a segment says so. */
+const unrecordedFile = 'unrecorded-since';
+/** The part of its file system that the log may use by default. */
+const defaultDiskShare = 0.1;
+/** Number of appends after which the retention is checked, besides every hour. */
+const appendsPerCheck = 1_000;
+
+/** The settings of a server's part of the audit log. */
+export interface EvidenceLogOptions extends WriterOptions {
+  readonly directory: string;
+  readonly retentionMs: number;
+  /** 0: a tenth of the file system. */
+  readonly retentionBytes: number;
+  /** Whether calls are rejected while events can't be written. */
+  readonly enforced: boolean;
+  /** Whether the server has run before. If the directory is new then, its past is unrecorded. */
+  readonly hasRunBefore: boolean;
+}
+
+/** Notes in a log's directory, if there is one, that events from a time on are not recorded. An earlier note stays. */
+export async function markUnrecorded(directory: string, sinceMs: number): Promise<void> {
+  const path = join(directory, unrecordedFile);
+  if (existsSync(directory) && !existsSync(path)) await writeFileAtomic(path, `${Math.floor(sinceMs)}\n`);
+}
+
+/** Writes a server's events to its store, and deletes the segments that are due. */
+export class EvidenceLog implements Startable {
+  readonly store: EvidenceStore;
+  readonly #options: EvidenceLogOptions;
+  readonly #deps: AuditLogDependencies & { readonly conditions: Conditions };
+  readonly #writer: SegmentWriter;
+  readonly #queue: SinkQueue;
+  readonly #checks = new SerialQueue();
+  #checkedVersion = 0;
+  #timer: Timer | undefined;
+
+  constructor(options: EvidenceLogOptions, deps: AuditLogDependencies & { readonly conditions: Conditions }) {
+    this.#options = options;
+    this.#deps = deps;
+    this.store = new EvidenceStore(options.directory, deps);
+    this.#writer = new SegmentWriter(options, { ...deps, store: this.store });
+    this.#queue = new SinkQueue(options, { ...deps, sink: this.#writer });
+  }
+
+  async start(): Promise<void> {
+    const { directory, hasRunBefore } = this.#options;
+    const isLate = hasRunBefore && !existsSync(directory);
+    await this.store.scan();
+    await this.#writer.open();
+    if (isLate) await markUnrecorded(directory, 0);
+
+    const marker = join(directory, unrecordedFile);
+    if (existsSync(marker))
+      this.#writer.note({ unrecorded: { since_ms: Number(await readFile(marker, 'utf8')) || 0 } });
+    // The first segment shows the other servers that this one records, and links to its last run.
+    await this.#queue.record(this.#ownEvent('running'), true).then(
+      () => rm(marker, { force: true }),
+      () => {},
+    );
+    await this.checkRetention();
+    this.#timer = this.#deps.clock.every(hourMs, () => void this.checkRetention(), { unref: true });
+  }
+
+  async stop(): Promise<void> {
+    this.#timer?.cancel();
+    await this.#checks.settled();
+    await this.#queue.close();
+  }
+
+  /** The reason why calls are currently rejected, or undefined. */
+  get failureMessage(): string | undefined {
+    return this.#queue.enforced ? this.#queue.failureMessage : undefined;
+  }
+
+  /** Segments that end at or before this time, in Unix milliseconds, are not worth copying. */
+  get expiredMs(): number {
+    const { retentionMs } = this.#options;
+    return Math.max(this.#deps.clock.nowMs() - retentionMs, this.#writer.dropped?.until_ms ?? 0);
+  }
+
+  /** The periods that this server's copy lacks. */
+  get gaps(): Gap[] {
+    return gapsOf({
+      segments: this.store.segments,
+      dropped: this.#writer.dropped,
+      expiredMs: this.expiredMs,
+    });
+  }
+
+  /** @throws AppError `unavailable` if calls must be rejected, because events can't be written */
+  requireWritable(): void {
+    if (this.failureMessage !== undefined) throw this.#queue.rejection();
+  }
+
+  /** Queues an event as `formatDecision` returns it. If it is awaited and enforced, the result rejects unless it is written. */
+  add(text: string, isAwaited: boolean): Promise<void> | undefined {
+    this.checkRetentionIfGrown();
+    if (isAwaited && this.#queue.enforced) return this.#queue.record(text, false);
+    this.#queue.add(text);
+    return undefined;
+  }
+
+  /** Resolves once every queued event has been tried. */
+  flush(): Promise<void> {
+    return this.#queue.flush();
+  }
+
+  /** Checks the retention if the log has grown much since the last check. */
+  checkRetentionIfGrown(): void {
+    if (this.store.version - this.#checkedVersion >= appendsPerCheck) void this.checkRetention();
+  }
+
+  /** Deletes what is due, and raises or clears the warning about the disk. Never rejects. */
+  checkRetention(): Promise<void> {
+    this.#checkedVersion = this.store.version;
+    return this.#checks
+      .run(() => this.#applyRetention())
+      .catch((error: unknown) => this.#deps.log.warn('the retention of the audit log failed', { error }));
+  }
+
+  async #applyRetention(): Promise<void> {
+    const { directory, retentionMs: periodMs, retentionBytes } = this.#options;
+    const { clock, conditions } = this.#deps;
+    const disk = await fileSystemUsage(directory);
+    const retention = { periodMs, maxBytes: retentionBytes || disk.size * defaultDiskShare };
+    const nowMs = clock.nowMs();
+    const wasWarned = conditions.list.some(({ id }) => id === retentionCondition);
+    const warning = retentionWarning(this.store.segments, { ...retention, freeBytes: disk.available }, nowMs);
+    if (warning) conditions.raise(warning);
+    else conditions.clear(retentionCondition);
+
+    // Nothing goes early in the check that first warns of it.
+    const dropped = dueToDrop(
+      this.store.segments,
+      wasWarned ? retention : { periodMs, maxBytes: Infinity },
+      nowMs,
+    );
+    if (!dropped) return;
+    // The signed note comes first, so that the gap is never unexplained.
+    const due = this.store.segments.filter(({ endMs }) => endMs <= dropped.until_ms);
+    this.#writer.note({ dropped });
+    await this.#queue.record(this.#ownEvent('dropped'), true);
+    for (const { start } of due) await this.store.remove(start.name);
+  }
+
+  #ownEvent(type: string): string {
+    return `{"created_at":"${this.#deps.clock.nowIso()}","event_type":"${type}"`;
+  }
+}

@@ -1,0 +1,133 @@
+// SPDX-License-Identifier: MPL-2.0
+// Tests what the audit log says about requests that a server authorizes.
+
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { type ACLTokenResponse, type AuditEvent, auditOutcomeOf } from '@serai/api';
+import { matcher, type SearchCriteria } from '#audit';
+import { aclCluster, mockJob, RecordedEvidence, VirtualClock } from '#testing';
+
+async function audited(t: TestContext) {
+  const serverEvidence = new RecordedEvidence(new VirtualClock());
+  const acl = await aclCluster(t, { dependencies: { serverEvidence } });
+  const asRoot = <T>(line: string, body?: object): Promise<T> => acl.value<T>(acl.root, line, body);
+  const policy = (Name: string, Rules: string) => asRoot(`PUT /v1/acl/policy/${Name}`, { Name, Rules });
+  const token = (Name: string, ...Policies: string[]) =>
+    asRoot<ACLTokenResponse>('PUT /v1/acl/token', { Name, Type: 'client', Policies });
+  const search = (criteria: SearchCriteria): AuditEvent[] => serverEvidence.events.filter(matcher(criteria));
+  return { ...acl, asRoot, policy, token, search, serverEvidence };
+}
+
+test('a change of access names the person, and what they gained or lost', async (t) => {
+  const { asRoot, policy, token, search } = await audited(t);
+  await policy('ops', 'namespace "prod" { capabilities = ["read-job", "read-logs"] }');
+  await policy('ops', 'namespace "prod" { capabilities = ["read-job", "alloc-exec"] }');
+  await policy('viewer', 'node { policy = "read" }');
+  const alice = await token('alice', 'viewer');
+  await asRoot(`PUT /v1/acl/token/${alice.AccessorID}`, { ...alice, Policies: ['ops'] });
+  await asRoot('PUT /v1/acl/role', { Name: 'oncall', Policies: [{ Name: 'ops' }] });
+  await asRoot('DELETE /v1/acl/tokens?user=alice');
+
+  assert.deepEqual(
+    search({ kinds: ['access'] }).map(
+      (each) => `${each.Operation} ${each.ObjectName || each.Object}: ${each.Detail}`,
+    ),
+    [
+      'token.bootstrap Bootstrap Token: grants management',
+      'policy.put ops: namespace "prod" grants read-job, read-logs',
+      'policy.put ops: namespace "prod" grants alloc-exec; revokes read-logs',
+      'policy.put viewer: node grants read',
+      'token.create alice: grants policy viewer',
+      'token.update alice: grants policy ops; revokes policy viewer',
+      'role.put oncall: grants policy ops',
+      'token.delete alice: revokes policy ops',
+    ],
+  );
+  assert.equal(search({ object: alice.AccessorID }).length, 3);
+});
+
+test('a denial names the permission that was missing, or the policy that denies it', async (t) => {
+  const { ask, policy, token, search } = await audited(t);
+  await policy('fence', 'namespace "prod" { policy = "deny" }');
+  const { SecretID } = await token('bob', 'fence');
+  for (const namespace of ['prod', 'default'])
+    assert.equal((await ask(SecretID, `GET /v1/job/web?namespace=${namespace}`)).status, 403);
+  assert.deepEqual(
+    search({ user: 'bob', outcome: 'denied' }).map(
+      (each) => `${each.Operation} ${each.Object}: ${each.DeniedBy}`,
+    ),
+    [
+      'job.get web: policy fence denies read-job on namespace "prod"',
+      'job.get web: needs read-job on namespace "default"',
+    ],
+  );
+});
+
+test('a job that a Sentinel policy or its namespace refuses is a denial, and a malformed job is a failure', async (t) => {
+  const { ask, asRoot, policy, token, search } = await audited(t);
+  await asRoot('PUT /v1/namespace/locked', {
+    Name: 'locked',
+    Capabilities: { EnabledTaskDrivers: ['qemu'] },
+  });
+  await asRoot('PUT /v1/sentinel/policy/no-bad', {
+    Name: 'no-bad',
+    Description: 'Ask the platform team',
+    Scope: 'submit-job',
+    EnforcementLevel: 'hard-mandatory',
+    Policy: 'main = rule { job.id != "bad" }',
+  });
+  await policy('deploy', 'namespace "*" { policy = "write" }');
+  const { SecretID } = await token('ci', 'deploy');
+  const plan = await ask(SecretID, 'PUT /v1/job/bad/plan', { Job: mockJob({ ID: 'bad' }) });
+  assert.match(plan.text, /Description: Ask the platform team/);
+  for (const fields of [{ ID: 'bad' }, { ID: 'web', Namespace: 'locked' }, { ID: 'odd', Type: 'nonsense' }])
+    assert.equal((await ask(SecretID, 'PUT /v1/jobs', { Job: mockJob(fields) })).status, 500);
+
+  assert.deepEqual(
+    search({ user: 'ci' }).map((each) => [each.Operation, each.Object, auditOutcomeOf(each), each.DeniedBy]),
+    [
+      ['job.plan', 'bad', 'denied', 'Sentinel policy no-bad (hard-mandatory)'],
+      ['job.register', 'bad', 'denied', 'Sentinel policy no-bad (hard-mandatory)'],
+      ['job.register', 'web', 'denied', 'namespace locked'],
+      ['job.register', 'odd', 'failed', ''],
+    ],
+  );
+});
+
+test("a secret's read is one event with its namespace and address, and no event has its value", async (t) => {
+  const { ask, asRoot, root, search, serverEvidence } = await audited(t);
+  for (const namespace of ['red', 'blue']) {
+    await asRoot(`PUT /v1/namespace/${namespace}`, { Name: namespace });
+    await asRoot(`PUT /v1/var/db?namespace=${namespace}`, { Items: { password: 'canary' } });
+  }
+  await asRoot('GET /v1/var/db?namespace=red');
+  assert.equal((await ask(root, 'GET /v1/var/absent?namespace=red')).status, 404);
+  await asRoot('GET /v1/vars?namespace=red');
+  await ask(root, 'DELETE /v1/var/db?namespace=blue');
+
+  assert.deepEqual(
+    search({ operation: 'variable.*' }).map(
+      (each) => `${each.Kind} ${each.Operation} ${each.Namespace}/${each.Object} ${each.Address}`,
+    ),
+    [
+      'change variable.put red/db 127.0.0.1',
+      'change variable.put blue/db 127.0.0.1',
+      'secret variable.get red/db 127.0.0.1',
+      'change variable.delete blue/db 127.0.0.1',
+    ],
+  );
+  assert.doesNotMatch(JSON.stringify(serverEvidence.events), new RegExp(`canary|${root}`));
+});
+
+test('only a management token may search or verify the audit log', async (t) => {
+  const { ask, root, policy, token } = await audited(t);
+  await policy(
+    'wide',
+    'namespace "*" { policy = "write" }\noperator { policy = "write" }\nagent { policy = "write" }',
+  );
+  const { SecretID } = await token('wide', 'wide');
+  for (const path of ['/v1/operator/calls', '/v1/operator/calls/verify']) {
+    for (const as of [SecretID, '']) assert.equal((await ask(as, `GET ${path}`)).status, 403);
+    assert.match((await ask(root, `GET ${path}`)).text, /keeps no audit log: set audit \{ enabled = true \}/);
+  }
+});

@@ -463,7 +463,12 @@ export const keyNotes: Readonly<Record<string, string>> = {
   'server.auto_encrypt.allow_registration': 'Alias of `tls.auto` on a server.',
   'client.auto_encrypt.tls': 'Alias of `tls.auto` on a client.',
   'audit.enabled':
-    'Record every request. A block with its own `type` is treated as a sink. See the [audit guide](../guides/audit.md).',
+    'Keep the audit log. A block with its own `type` is treated as a sink. See the [audit guide](../guides/audit.md).',
+  'audit.requests':
+    'Serai extension: which requests the sinks get. `evidence` leaves out allowed reads that return no secret.',
+  'audit.retention': "Serai extension: how long a server keeps the events of the cluster's audit log.",
+  'audit.retention_bytes':
+    "Serai extension: the size above which a server deletes the oldest events early. 0: a tenth of the data directory's file system.",
   'audit.sink.<name>.type': 'Destination of audit events. `syslog` and `stdout` are Serai extensions.',
   'audit.sink.<name>.delivery_guarantee':
     '`enforced`: reject a request that cannot be recorded. `best-effort`: serve it anyway. Default: `enforced`, or `best-effort` for syslog.',
@@ -474,8 +479,7 @@ export const keyNotes: Readonly<Record<string, string>> = {
   'audit.sink.<name>.rotate_max_files': 'Number of rotated files to keep. 0: all.',
   'audit.sink.<name>.facility': 'Syslog facility.',
   'audit.sink.<name>.socket': 'Syslog socket. Default: `/dev/log`.',
-  'audit.filter.<name>.endpoints':
-    'Paths to exclude from the audit log. `*` matches any characters. Empty: all.',
+  'audit.filter.<name>.endpoints': 'Paths to exclude from the sinks. `*` matches any characters. Empty: all.',
   'audit.filter.<name>.stages': 'Stages to exclude: `OperationReceived`, `OperationComplete`. Empty: both.',
   'audit.filter.<name>.operations':
     'HTTP methods or operation names to exclude, such as `job.register`. Empty: all.',

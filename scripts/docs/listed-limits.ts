@@ -213,6 +213,7 @@ export const listedLimits: Readonly<Record<string, readonly string[]>> = {
     'maxAuthMethods',
     'maxBindingRules',
     'maxSessionsOfToken',
+    'maxAuditPageSize',
     'maxJoinTokenTtlMs',
     'maxJoinTokenUses',
     'maxJoinFailures',

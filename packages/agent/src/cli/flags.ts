@@ -46,6 +46,8 @@ export interface Flags<in Name extends string> {
   declares<Other extends string>(name: Other): this is Flags<Name | Other>;
   /** Returns these flags with additional declarations, which take their defaults. */
   withDefaults<Specs extends FlagSpecs>(specs: Specs): Flags<Name | (keyof Specs & string)>;
+  /** Returns these flags as if one had not been given. */
+  readonly without: (name: Name) => Flags<Name>;
   /** All flags in command-line order, for those whose order matters (-var, -var-file). */
   readonly inOrder: readonly { readonly name: string; readonly value: string }[];
 }
@@ -201,6 +203,11 @@ class ParsedFlags implements Flags<string> {
 
   withDefaults(specs: FlagSpecs): Flags<string> {
     return new ParsedFlags({ ...specs, ...this.#specs }, this.#values, this.inOrder);
+  }
+
+  without(name: string): Flags<string> {
+    const values = new Map([...this.#values].filter(([given]) => given !== name));
+    return new ParsedFlags(this.#specs, values, this.inOrder);
   }
 
   #fallback(name: string): string | number | boolean | undefined {

@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: MPL-2.0
-// Compares everyday commands and small HTTP requests with those of 0.4.0. Each version has its own agent, and they take
+// Compares everyday commands and small HTTP requests with those of the last release. Each version has its own agent, and they take
 // turns, so that whatever else the machine does weighs on both. Reports medians, in the topics `commands` and `requests`
 // and, by CPU time, in `commands-cpu` and `requests-cpu`. Needs root and Linux, and npm's registry for its first run.
 //   npm run bench -- cli-start
 
 import assert from 'node:assert/strict';
 import { installPaths } from '#base';
-import { oldProgram } from '../released/old-program.ts';
+import { lastRelease, oldProgram } from '../released/old-program.ts';
 import { type Cost, Installation } from './cli-start/installation.ts';
 import { type Figure, recordFigure } from './figures.ts';
 import { runIsolated } from './isolated.ts';
 
-const baseline = '0.4.0';
+const baseline = lastRelease;
 const peerName = `Serai ${baseline}`;
 /** With `-help`, a command loads its code but needs no project. */
 const commands = ['version', 'node status', 'job status', 'compose ps -help'];

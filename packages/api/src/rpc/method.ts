@@ -25,6 +25,8 @@ export const CallSource = struct(
     Commit: str,
     /** The agent that passed the call on, unless it is a server of the region. Only the receiving server sets it. */
     Relay: str,
+    /** Set by a server that has authorized and recorded the call, and passes it toward a node. */
+    IsRecorded: bool,
   },
   { omitEmpty: true },
 );

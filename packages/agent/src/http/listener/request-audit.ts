@@ -113,6 +113,7 @@ export class RequestAudit {
       Object: this.#subject?.object ?? '',
       Commit: '',
       Relay: '',
+      IsRecorded: false,
     };
     return { ...args, Via };
   }

@@ -336,11 +336,11 @@ export const accessChecks: readonly SecurityCheck[] = [
     id: 'audit-filters',
     severity: 'low',
     title: 'The audit log has no filters',
-    why: 'filtered requests leave no record',
+    why: 'a log collector does not get the filtered requests',
     find: agentCheck(
       ({ AuditFilters }) => AuditFilters > 0,
       ({ AuditFilters }) => ({
-        what: `${AuditFilters} filters exclude requests from its audit log`,
+        what: `${AuditFilters} filters exclude requests from its audit sinks`,
         fix: 'remove audit { filter … } blocks',
       }),
     ),

@@ -129,7 +129,7 @@ test("an in-process call is evidence, and goes to the agent's sinks unless its l
 });
 
 test('only an agent can say where a call came from, and is then named beside it', () => {
-  const Via = make(CallSource, { Address: '198.51.100.1', Relay: 'innocent' });
+  const Via = make(CallSource, { Address: '198.51.100.1', Relay: 'innocent', IsRecorded: true });
   const sourceAs = (role: 'cli' | 'client'): CallSource => {
     const peer = {
       names: [`${role}.global.nomad`],
@@ -139,6 +139,7 @@ test('only an agent can say where a call came from, and is then named beside it'
     return withSource({ ...call, rpc: { ...call.rpc, peer } as never }, { Via }, false).Via;
   };
   assert.deepEqual([sourceAs('client').Address, sourceAs('client').Relay], ['198.51.100.1', 'h1']);
+  assert.equal(sourceAs('client').IsRecorded, false, 'only a server can keep a call out of the log');
   assert.deepEqual([sourceAs('cli').Address, sourceAs('cli').Holder], ['192.0.2.1', 'h1']);
 });
 

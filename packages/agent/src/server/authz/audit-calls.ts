@@ -51,7 +51,7 @@ export function withSource<Args>(
   const isAgent = !rpc.peer || rpc.peer.roles.some(({ role }) => role !== 'cli');
   const Via =
     given && isAgent
-      ? { ...given, Relay: holder || rpc.remoteAddress }
+      ? { ...given, Relay: holder || rpc.remoteAddress, IsRecorded: false }
       : make(CallSource, { Address: rpc.remoteAddress, Certificate: certificate, Holder: holder });
   return { ...args, Via };
 }
@@ -94,7 +94,7 @@ class CallAudit {
   /** Records the decision, once. A secret or a shell must wait for the result. */
   decide(outcome: AuditedOutcome, reply?: unknown): Promise<void> | undefined {
     const { method, args } = this.#incoming;
-    if (this.#isDecided || lookups.has(method.name)) return undefined;
+    if (this.#isDecided || lookups.has(method.name) || sourceOf(args)?.IsRecorded) return undefined;
     this.#isDecided = true;
     const isRoutine = this.#plain.kind === 'read' && !isRefusal(outcome);
     // Agents' own calls, such as heartbeats, are not even counted.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Calls a client node over its connection to this server, or through the server that holds it.
 
-import type { RpcMethod, StreamMethod } from '@serai/api';
+import { CallSource, make, type RpcMethod, type StreamMethod } from '@serai/api';
 import { AppError } from '#base';
 import { isNomadNode } from '#model';
 import type { RpcContext, RpcStream } from '#rpc';
@@ -28,7 +28,7 @@ export async function callNode(context: Context, call: NodeCall<RpcMethod>): Pro
   if (isHere(context, call))
     return await context.nodes.callNode(nodeId, to, withoutToken(context, nodeId, args), { signal });
   const peer = await context.servers.serverConnectedTo(nodeId, signal);
-  return await context.calls.to(peer).call(from, { ...args, Forwarded: true } as never, { signal });
+  return await context.calls.to(peer).call(from, passedOn(args) as never, { signal });
 }
 
 /** Opens a stream to a node, directly or through the server that holds its connection. */
@@ -38,8 +38,15 @@ export async function streamNode(context: Context, call: NodeCall<StreamMethod>)
   if (isHere(context, call))
     return await context.nodes.streamNode(nodeId, to, withoutToken(context, nodeId, args), { signal });
   const peer = await context.servers.serverConnectedTo(nodeId, signal);
-  return await context.calls.to(peer).stream(from, { ...args, Forwarded: true }, { signal });
+  return await context.calls.to(peer).stream(from, passedOn(args), { signal });
 }
+
+/** Returns the arguments for the server that holds the node's connection, which must not record the call again. */
+const passedOn = (args: object): Record<string, unknown> => ({
+  ...args,
+  Forwarded: true,
+  Via: make(CallSource, { IsRecorded: true }),
+});
 
 /**
  * Removes the caller's token, which was already checked, so that a compromised node can't collect tokens. Nomad clients

@@ -30,10 +30,7 @@ allows everything that the token did, intended or not. Warnings name the request
     const accessor = flags.text('token');
     if (accessor === '') throw new UsageError('Must specify the accessor ID of a token with -token');
     // Here the flag names the token to examine, not the one to connect with.
-    const connection = {
-      ...flags,
-      has: (name: Parameters<typeof flags.has>[0]) => name !== 'token' && flags.has(name),
-    };
+    const connection = flags.without('token');
     const usage = new Usage();
     const criteria = { accessor, kinds: everyKind(flags, files) };
     const reading = await readEvents(context, { flags: connection, files, criteria, limit: 0 }, (events) => {

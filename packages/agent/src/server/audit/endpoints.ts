@@ -29,7 +29,7 @@ import { differencesFrom, verifyCluster, verifyCopy } from './verify.ts';
 
 /** Number of audit events in a page, unless the request asks for another. */
 const usualPageSize = 500;
-/** Maximum number of audit events in a page. A request for more gets a token for the rest. */
+/** Maximum number of events in one page of the audit log. A request for more gets a token for the rest. */
 const maxAuditPageSize = 5_000;
 
 /** Returns the RPC endpoints of the cluster's audit log. */

@@ -157,7 +157,7 @@ test("the audit log answers an auditor's questions after a server was destroyed 
     await ok(m3, "sed -i 's/alice/carol/' /var/lib/serai/server/audit/*.log");
     const tampered = await laptop.sh('serai audit verify');
     assert.equal(tampered.code, 1, tampered.text);
-    assert.match(tampered.text, /==> m3: .*\n +\d+-\w+\.log: line \d+ was changed/);
+    assert.match(tampered.text, /==> m3: \d+-\w+\.log: line \d+ was changed/);
     await ok(m3, 'grep -l carol /var/lib/serai/server/audit/*.log | xargs rm');
     assert.match(await ok(laptop, 'serai audit verify'), /No line was changed/);
   } catch (error) {

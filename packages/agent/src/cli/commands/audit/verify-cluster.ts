@@ -25,7 +25,7 @@ export async function verifyCluster(
     const { Server, Error: error, Events, Files } = copy;
     if (error) ui.error(`==> ${Server}: not verified: ${error}`);
     else ui.output(`==> ${Server}: ${counted(Events, 'event')} in ${counted(Files, 'file')}`);
-    for (const fault of faultsOf(copy)) ui.error(`    ${fault}`);
+    for (const fault of faultsOf(copy)) ui.error(`==> ${Server}: ${fault}`);
   }
   ui.output(
     `==> Signed by ${(Signers ?? []).map(({ Server, KeyID }) => `${Server} (key ${KeyID})`).join(', ')}`,

@@ -42,6 +42,8 @@ export interface PackedEntry extends TarEntry {
   readonly local?: Pick<TarEntry, 'uid' | 'gid' | 'mode'>;
   /** Its modification time on this machine, which is not packed. */
   readonly editedMs?: number;
+  /** The content of a file that is not on this machine. */
+  readonly bytes?: Buffer;
 }
 
 /** Receives why an entry can't be pushed. If it returns, the entry is left out. */
@@ -136,7 +138,7 @@ const changedError = ({ source }: PackedEntry): AppError =>
 
 /** @throws AppError `conflict` if a file has been written to or deleted since it was listed */
 export async function checkUnchanged(entries: readonly PackedEntry[]): Promise<void> {
-  for (const entry of entries.filter(({ kind }) => kind === 'file'))
+  for (const entry of entries.filter(({ kind, bytes }) => kind === 'file' && !bytes))
     if ((await stat(entry.source).catch(() => undefined))?.mtimeMs !== entry.editedMs)
       throw changedError(entry);
 }
@@ -146,8 +148,9 @@ export async function* packFiles(entries: readonly PackedEntry[]): AsyncGenerato
   for (const entry of entries) {
     yield tarHeader(entry);
     if (entry.kind !== 'file' || entry.sizeBytes === 0) continue;
+    const pieces = entry.bytes ? [entry.bytes] : (createReadStream(entry.source) as AsyncIterable<Buffer>);
     let bytes = 0;
-    for await (const piece of createReadStream(entry.source) as AsyncIterable<Buffer>) {
+    for await (const piece of pieces) {
       bytes += piece.length;
       yield piece;
     }

@@ -3,8 +3,10 @@
 // which groups with `run = "once"` must run again. Pure.
 
 import type { GroupRelease, Job, PinnedImage, TaskGroup } from '@serai/api';
+import { must } from '#base';
 import { findTaskGroup } from './alloc.ts';
 import { isComposeJob } from './healthcheck.ts';
+import { startedEmpty } from './project/mounts.ts';
 import { withImageVolumes } from './release/created-volumes.ts';
 import {
   groupRelease,
@@ -76,9 +78,8 @@ export function withRevertedRelease(target: Job, current: Job): Job {
       ...(runsOnce(group) && run),
     };
   });
-  return target.Stable && reverted.Release
-    ? { ...reverted, Release: { ...reverted.Release, IsRollback: true } }
-    : reverted;
+  const restored = { RestoredVersion: target.Version, ...(target.Stable && { IsRollback: true }) };
+  return { ...reverted, Release: { ...must(reverted.Release, 'release'), ...restored } };
 }
 
 /** Whether a rollback must restart a group to restore its volumes' files, which an overlapping newer instance has replaced. */
@@ -86,7 +87,8 @@ function mustSeedAgain(group: TaskGroup, current: Job): boolean {
   const newer = findTaskGroup(current, group.Name);
   const overlaps = Boolean(newer?.Update?.Surge || newer?.Update?.Handover);
   const seeds = seedSourcesOf(group);
-  return overlaps && groupsToPull(current).length === 0 && seeds !== '' && seeds !== seedSourcesOf(newer);
+  const isSeeded = seeds !== '' || Object.values(group.Volumes ?? {}).some(startedEmpty);
+  return overlaps && groupsToPull(current).length === 0 && isSeeded && seeds !== seedSourcesOf(newer);
 }
 
 /**

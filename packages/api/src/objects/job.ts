@@ -818,6 +818,8 @@ export const JobRelease = struct('JobRelease', {
   StartVersion: uint,
   /** Set if this version brings back one that was stable. */
   IsRollback: opt(bool),
+  /** The earlier version that this one brings back, stable or not. */
+  RestoredVersion: opt(ptr(uint)),
   /** Set for a Compose project whose services must pass the `HEALTHCHECK` of their images. */
   ChecksImages: opt(bool),
   /** Set if this version only stops Compose services. It has no deployment, since others may fail without them. */

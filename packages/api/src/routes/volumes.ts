@@ -3,6 +3,7 @@
 
 import { HostVolume, TaskGroupHostVolumeClaim } from '../objects/volume.ts';
 import {
+  HostVolume_CheckSeed,
   HostVolume_Create,
   HostVolume_Delete,
   HostVolume_Get,
@@ -55,6 +56,12 @@ export const volumeRoutes = routeGroup('volumes', {
     blocking: true,
     args: ({ params }) => ({ ID: params.id }),
     result: (reply) => found(reply.Volume, 'volume not found'),
+  }),
+  checkSeed: forward({
+    by: HostVolume_CheckSeed,
+    path: '/v1/volume/host/:id/seed',
+    response: json(HostVolume_CheckSeed.reply),
+    args: ({ params }) => ({ ID: params.id }),
   }),
   deleteHost: forward({
     by: HostVolume_Delete,

@@ -52,6 +52,16 @@ export const HostVolume_Get = method(
     reply: struct('HostVolumeGetResponse', { Volume: ptr(HostVolume), ...queryMeta }),
   },
 );
+const SeedChecked = struct('NodeVolumeSeedChecked', { IsUnwritten: bool });
+/** RPC that says whether a dynamic host volume holds nothing but what its seeds have put there. */
+export const HostVolume_CheckSeed = method(
+  'HostVolume.CheckSeed',
+  { ...reads(toRead), namespace: 'object' },
+  {
+    request: struct('HostVolumeCheckSeedRequest', { ID: str, ...queryOptions }),
+    reply: SeedChecked,
+  },
+);
 /** RPC that lists dynamic host volumes. */
 export const HostVolume_List = method('HostVolume.List', lists(toRead), {
   request: struct('HostVolumeListRequest', { NodeID: str, NodePool: str, PluginID: str, ...queryOptions }),
@@ -117,5 +127,5 @@ export const ClientHostVolume_Delete = method('ClientHostVolume.Delete', toNode(
 /** RPC that asks a node whether a dynamic host volume holds nothing but what its seeds have put there. */
 export const ClientHostVolume_CheckSeed = method('ClientHostVolume.CheckSeed', toNode(betweenServers), {
   request: struct('NodeVolumeCheckSeed', { NodeID: str, ID: str, ...queryOptions }),
-  reply: struct('NodeVolumeSeedChecked', { IsUnwritten: bool }),
+  reply: SeedChecked,
 });

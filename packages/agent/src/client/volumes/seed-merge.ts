@@ -16,6 +16,10 @@ interface Versions {
   readonly agreed: Contents;
   readonly seed: Contents;
   readonly volume: Contents;
+  /** The paths that go if the seed lacks them. It may lack others only because Git ignores them. */
+  readonly removable: ReadonlySet<string>;
+  /** Whether only those go, even from a volume that no task has written to. */
+  readonly keepsOthers: boolean;
   readonly wasWritten: boolean;
   /** Whether a running task can write to the volume. */
   readonly isInUse: boolean;
@@ -32,7 +36,7 @@ export interface SeedChanges {
   readonly applied: readonly string[];
   /** The paths whose change is not applied, including deletions. */
   readonly skipped: readonly string[];
-  /** Those that the seed has, and that keep it from being applied. */
+  /** Those that keep the seed from being applied. */
   readonly conflicts: readonly string[];
   /** Why copying them in would not be safe either: they may be parts of a `database`, or be `open` in a running task. */
   readonly doubt?: 'database' | 'open';
@@ -51,17 +55,17 @@ const assetFile =
   /\.(png|jpe?g|gif|webp|avif|ico|woff2?|[ot]tf|eot|pdf|mp[34]|webm|wasm|jar|mo|pyc|DS_Store)$/i;
 const logFile = /\.(log|pid)$/;
 
-/** Returns the `incoming` paths that would mix two databases: binary files beside one that tasks have written. */
+/** Returns the `changed` paths that may belong to a database: binary files beside one that tasks have written. */
 function databaseParts(
   versions: Versions,
-  incoming: readonly string[],
+  changed: readonly string[],
   taskChanges: readonly string[],
 ): string[] {
   const isUnknown = (path: string): boolean =>
     versions.volume.get(path) === 'other' && ![assetFile, logFile, cacheFile].some((each) => each.test(path));
   const written = taskChanges.filter((path) => isUnknown(path) || mayBeData(path, versions));
   const directories = new Set(written.map(posix.dirname));
-  return incoming.filter((path) => mayBeData(path, versions) && directories.has(posix.dirname(path)));
+  return changed.filter((path) => mayBeData(path, versions) && directories.has(posix.dirname(path)));
 }
 
 const mayBeData = (path: string, { own, seed, volume }: Versions): boolean =>
@@ -73,11 +77,13 @@ const mayBeData = (path: string, { own, seed, volume }: Versions): boolean =>
  * have changed, and everything if the update could corrupt a database.
  */
 export function mergeSeed(versions: Versions): SeedChanges {
-  const { own, agreed, seed, volume, wasWritten, isInUse, isFiles, wasFiles, isRelease } = versions;
-  // Once a conflict is resolved, the next edit of that text file needs no new resolution.
+  const { own, agreed, seed, volume, removable, isInUse, isFiles, wasFiles, isRelease } = versions;
+  // Once a conflict is resolved, the next edit of that text file needs no new resolution. The earlier file does,
+  // since it may be from a checkout that has never had the service's.
   const isResolved = (path: string): boolean =>
     isRelease &&
     seed.has(path) &&
+    seed.get(path) !== own.get(path) &&
     agreed.has(path) &&
     agreed.get(path) === volume.get(path) &&
     !mayBeData(path, versions);
@@ -86,19 +92,21 @@ export function mergeSeed(versions: Versions): SeedChanges {
     !(volume.get(path) === 'directory' && seed.get(path) === 'directory') &&
     !isResolved(path);
   const taskChanges = [...own.keys(), ...volume.keys()].filter(isChangedByTask);
-  const isWritten = wasWritten || taskChanges.some((path) => volume.get(path) !== 'empty');
+  const isWritten = versions.wasWritten || taskChanges.some((path) => volume.get(path) !== 'empty');
+  const lastSeeded = (path: string): string | undefined =>
+    (seed.has(path) && agreed.get(path)) || own.get(path);
   const changed = [...new Set([...own.keys(), ...seed.keys()])]
-    .filter((path) => seed.get(path) !== own.get(path) && seed.get(path) !== volume.get(path))
-    .filter((path) => !(agreed.has(path) && agreed.get(path) === seed.get(path) && isChangedByTask(path)))
+    .filter((path) => seed.get(path) !== lastSeeded(path) && seed.get(path) !== volume.get(path))
     .sort();
   const incoming = changed.filter((path) => seed.has(path) && !cacheFile.test(path));
 
-  // Another checkout lacks the data that Git ignores.
+  const mayBeLacked = (path: string): boolean =>
+    isWritten || versions.keepsOthers || (isBinary(own.get(path)) && !journalFile.test(path));
   const kept = (isFiles && wasFiles ? [] : changed).filter(
-    (path) => !seed.has(path) && (isWritten || (isBinary(own.get(path)) && !journalFile.test(path))),
+    (path) => !seed.has(path) && !removable.has(path) && mayBeLacked(path),
   );
-  const fixed = new Set([...taskChanges, ...kept]);
-  const occupied = new Set([...fixed].flatMap(parentsOf));
+  const fixed = new Set(taskChanges);
+  const occupied = new Set([...kept, ...[...fixed, ...kept].flatMap(parentsOf)]);
   const isSkipped = (path: string): boolean =>
     occupied.has(path) || [path, ...parentsOf(path)].some((each) => fixed.has(each));
   const conflicts = incoming.filter(isSkipped);
@@ -108,7 +116,13 @@ export function mergeSeed(versions: Versions): SeedChanges {
   const nothing = { applied: [], skipped: changed, isWritten };
   if (!new Set(data).isDisjointFrom(new Set(conflicts))) return { ...nothing, conflicts, doubt: 'database' };
   if (data.length > 0 && conflicts.length > 0) return { ...nothing, conflicts };
-  const parts = databaseParts(versions, data, taskChanges);
+  const gone = isFiles ? [] : changed.filter((path) => removable.has(path) && !seed.has(path));
+  const removed = gone.filter((path) => !isSkipped(path) && !cacheFile.test(path));
+  // What goes together with a database that is in use may be a part of it.
+  const dropsDatabase = gone.some((path) => fixed.has(path) && mayBeData(path, versions));
+  const lost = dropsDatabase ? removed : databaseParts(versions, removed, taskChanges);
+  if (lost.length > 0 && !isRelease) return mergeSeed({ ...versions, removable: new Set() });
+  const parts = [...databaseParts(versions, data, taskChanges), ...lost];
   if (parts.length > 0) return { ...nothing, conflicts: parts, doubt: 'database' };
   const open = data.filter((path) => isInUse && (volume.has(path) || journalFile.test(path)));
   if (open.length > 0) return { ...nothing, conflicts: open, doubt: 'open' };
@@ -116,6 +130,10 @@ export function mergeSeed(versions: Versions): SeedChanges {
   const skipped = changed.filter((path) => isSkipped(path) && !cacheFile.test(path));
   return { applied: changed.filter((path) => !isSkipped(path)), skipped, conflicts, isWritten };
 }
+
+/** Applies the change of a seed's mode to a path in use. It stays writable, since checkouts differ in that by accident. */
+export const mergeMode = (current: number, before: number, next: number): number =>
+  (current | (next & ~before)) & ~(before & ~next & 0o555);
 
 function parentsOf(path: string): string[] {
   const parent = posix.dirname(path);

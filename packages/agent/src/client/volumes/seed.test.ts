@@ -17,7 +17,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { SafeDir } from '#base';
-import { isUnwritten, linkSeededFile, seedVolume } from './seed.ts';
+import { isUnwritten, linkSeededFile, seedVolume, unseedVolume } from './seed.ts';
 import { mergeSeed } from './seed-merge.ts';
 
 type Files = Readonly<Record<string, string>>;
@@ -59,7 +59,10 @@ function scene(t: TestContext) {
         .map(({ parentPath, name }) => join(parentPath, name))
         .map((path) => [relative(volume, path), readFileSync(path, 'utf8')]),
     );
-  return { root, volume, write, start, release, content };
+  /** Makes the next seeds come from a checkout, which knows these origins of its paths. */
+  const from = (Checkout: string, Paths: Files = {}): void =>
+    write({ 'seed.serai-origins': JSON.stringify({ Checkout, Paths }) }, root);
+  return { root, volume, write, start, release, content, from, usual };
 }
 
 test('a volume that no task writes to follows its seed', async (t) => {
@@ -340,6 +343,8 @@ test('a conflict in a file that may be a database is reported as one, so that no
       agreed: new Map(),
       seed: new Map([['app.db', `${kind}:2`]]),
       volume: new Map([['app.db', 'other']]),
+      removable: new Set(),
+      keepsOthers: false,
       wasWritten: true,
       isInUse: false,
       isFiles: false,
@@ -347,4 +352,97 @@ test('a conflict in a file that may be a database is reported as one, so that no
       isRelease: true,
     }).doubt;
   assert.deepEqual([doubtAbout('binary'), doubtAbout('text')], ['database', undefined]);
+});
+
+const version = (Version: number, RestoredVersion?: number) => ({
+  job: { ...names, CreateIndex: 1, Version, Release: { RestoredVersion } },
+});
+
+test('a rollback deletes what the undone releases have added, unless a task has written it', async (t) => {
+  const { write, release, content } = scene(t);
+  await release({ conf: '1', media: '\0' }, version(0));
+  write({ log: 'live' });
+  await release({ conf: '1' }, version(1));
+  await release({ conf: '1', media: '\0', 'd/bad': '1', state: '1' }, version(2));
+  await release({ conf: '2', media: '\0', 'd/bad': '1', state: '1', worse: '1' }, version(3));
+  write({ state: 'live' });
+  await release({ conf: '1' }, version(4, 1));
+  assert.deepEqual(content(), { conf: '1', media: '\0', log: 'live', state: 'live' });
+});
+
+test('a rollback to a version without a seed deletes only what came later', async (t) => {
+  const { volume, release, content, usual } = scene(t);
+  await release({ old: '1' }, version(0));
+  await release({ old: '1', bad: '1' }, version(2));
+  await unseedVolume(new SafeDir(volume), { ...usual, ...version(3) });
+  assert.deepEqual(content(), { old: '1', bad: '1' });
+  await unseedVolume(new SafeDir(volume), { ...usual, ...version(4, 1) });
+  assert.deepEqual(content(), { old: '1' });
+});
+
+test('any checkout deletes a tracked file, only its own an untracked one, and none an ignored one', async (t) => {
+  const { root, write, start, release, content, from } = scene(t);
+  from('laptop', { page: 'tracked', 'old.png': 'tracked', draft: 'laptop' });
+  await release({ page: '1', 'old.png': '\0', draft: '1', ignored: '1' });
+  write({ own: 'live' });
+  from('ci', { page: 'tracked' });
+  await release({ page: '1' }, { isRelease });
+  assert.deepEqual(Object.keys(content()).sort(), ['draft', 'ignored', 'own', 'page']);
+
+  from('laptop');
+  rmSync(join(root, 'seed/page'));
+  await start({ isRelease });
+  assert.deepEqual(Object.keys(content()).sort(), ['ignored', 'own']);
+});
+
+test('neither a release nor a rollback deletes parts of a database', async (t) => {
+  const { write, release, content, from } = scene(t);
+  const files = { conf: '2', VERSION: '1', 'db/old/1': '\0', 'db/index': '\0a' };
+  await release({ conf: '1' }, version(0));
+  from('laptop', Object.fromEntries(Object.keys(files).map((path) => [path, 'laptop'])));
+  await release(files, version(1));
+  write({ 'db/index': '\0live' });
+  const live = content();
+  await release({ conf: '3' }, { isRelease, ...version(2) });
+  assert.deepEqual(content(), live);
+  await release({ conf: '1' }, version(3, 0));
+  assert.deepEqual(content(), { ...live, conf: '1' });
+});
+
+test("deleting the copy of the service's database keeps it, and does not hold up later deletions", async (t) => {
+  const { write, release, content, from } = scene(t);
+  from('laptop', { db: 'laptop', page: 'laptop', old: 'laptop' });
+  await release({ db: '\0a', page: '1', old: '1' });
+  write({ db: '\0live' });
+  from('laptop', { page: 'laptop', old: 'laptop' });
+  await release({ page: '1', old: '1' }, { isRelease });
+  await release({ page: '1' }, { isRelease });
+  assert.deepEqual(content(), { db: '\0live', page: '1' });
+});
+
+test('the file from before a resolved conflict is a conflict again, unless a rollback has brought it', async (t) => {
+  const { root, volume, write, release, content, usual } = scene(t);
+  await release({ rows: '1' });
+  write({ rows: 'live' });
+  await release({ rows: 'live' }, { isRelease });
+  assert.deepEqual(await release({ rows: '1' }, { isRelease }), ['rows']);
+
+  const rollback = await seedVolume(new SafeDir(volume), { dir: new SafeDir(root), path: 'seed' }, usual);
+  assert.deepEqual(rollback.conflicts, ['rows']);
+  assert.deepEqual(await release({ rows: '1', conf: '1' }, { isRelease }), []);
+  assert.deepEqual(content(), { rows: 'live', conf: '1' });
+});
+
+test("a changed mode reaches a written volume, and keeps a task's own change and its right to write", async (t) => {
+  const { root, volume, write, start, release } = scene(t);
+  const modeAfter = async (mode: number): Promise<number> => {
+    chmodSync(join(root, 'seed/run'), mode);
+    await start({ isRelease });
+    return statSync(join(volume, 'run')).mode & 0o777;
+  };
+  await release({ run: '1' });
+  await modeAfter(0o644);
+  write({ own: 'live' });
+  chmodSync(join(volume, 'run'), 0o664);
+  assert.deepEqual([await modeAfter(0o755), await modeAfter(0o400)], [0o775, 0o620]);
 });

@@ -7,8 +7,9 @@ import { dirname, join, posix } from 'node:path';
 import { bool, decode, type Job, map, type Static, str, struct, uint, zero } from '@serai/api';
 import { AppError, type SafeDir, type SafeOwner, type SafeStat } from '#base';
 import { maxPushedFiles, maxPushedFilesBytes } from '#images';
-import { isScheduledRun } from '#model';
-import { type Contents, mergeSeed, type SeedChanges } from './seed-merge.ts';
+import { isScheduledRun, SeedOrigins, seedOriginsPath } from '#model';
+import { checkoutPaths, nextHistory, undonePaths } from './seed-history.ts';
+import { type Contents, mergeMode, mergeSeed, type SeedChanges } from './seed-merge.ts';
 
 /** Lists what seeds have put into a volume. It is in the volume, so that backups and moves keep it. */
 const recordName = '.serai-seed';
@@ -30,6 +31,12 @@ const SeedRecord = struct('SeedRecord', {
   Agreed: map(str),
   /** What seeding was about to write, or to delete (''), when it was interrupted. */
   Pending: map(str),
+  /** Which checkouts have a path, as in the last `SeedOrigins` that could name it. */
+  Origins: map(str),
+  /** The version of the job that has added a path. */
+  Added: map(uint),
+  /** The modes that the last complete seed had. */
+  Modes: map(uint),
   /** The hash of the seed that has nothing left to write. */
   Seed: str,
   IsWritten: bool,
@@ -51,6 +58,13 @@ interface Place {
 interface SeedEntry extends Place {
   readonly stat: SafeStat;
   readonly content: string;
+}
+
+/** The files that a job supplies for a volume. Without `top`, it supplies none. */
+interface Seed {
+  readonly top?: SafeStat;
+  readonly entries: ReadonlyMap<string, SeedEntry>;
+  readonly origins?: SeedOrigins | undefined;
 }
 
 async function* chunksOf({ dir, path }: Place): AsyncGenerator<Buffer> {
@@ -85,6 +99,12 @@ async function readSeed({ dir, path: root }: Place, top: SafeStat): Promise<Map<
   };
   await visit(top.kind === 'directory' ? '' : fileName, root, top);
   return entries;
+}
+
+async function readOrigins({ dir, path }: Place): Promise<Seed['origins']> {
+  if (!(await dir.exists(seedOriginsPath(path)))) return undefined;
+  const text = String(await dir.readFile(seedOriginsPath(path), { maxBytes: maxSeedRecordBytes }));
+  return decode(SeedOrigins, JSON.parse(text));
 }
 
 /** Reads the `known` paths of a volume, and notes what else is beside them. @throws AppError `limit` */
@@ -160,7 +180,7 @@ async function applyPath(
 
 /** The start of a task that has a seed. */
 interface SeedingStart {
-  readonly job: Pick<Job, 'ID' | 'ParentID' | 'CreateIndex' | 'Version' | 'OneOff'>;
+  readonly job: Pick<Job, 'ID' | 'ParentID' | 'CreateIndex' | 'Version' | 'OneOff' | 'Release'>;
   /** The mount's `seed_mode`. */
   readonly mode?: string | undefined;
   readonly isRestart: boolean;
@@ -203,9 +223,17 @@ export async function seedVolume(
   const entries = await readSeed(from, top);
   // It gets no record, since PostgreSQL initializes only an empty directory.
   if (entries.size === 0 && isEmpty) await volume.setAttributes('', attributesOf(top));
-  const isApplied = entries.size > 0 || (start.mode === 'files' && (await volume.exists(recordName)));
-  const outcome = isApplied ? await applySeed(volume, { top, entries }, start) : unchanged;
+  const origins = await readOrigins(from);
+  const isEmptied = (start.mode === 'files' || origins !== undefined) && (await volume.exists(recordName));
+  const isApplied = entries.size > 0 || isEmptied;
+  const outcome = isApplied ? await applySeed(volume, { top, entries, origins }, start) : unchanged;
   return { ...outcome, isFile: top.kind !== 'directory' };
+}
+
+/** For a job version without a seed: if it is a rollback, deletes what the undone versions have added to a volume. */
+export async function unseedVolume(volume: SafeDir, start: SeedingStart): Promise<SeedOutcome> {
+  const isUndone = undonePaths(await readRecord(volume), start.job).length > 0;
+  return isUndone ? await applySeed(volume, { entries: new Map() }, start) : unchanged;
 }
 
 /** Returns what seeding has written, including the pending changes that a volume has got. */
@@ -242,11 +270,15 @@ async function writeRecord(volume: SafeDir, record: SeedRecord): Promise<void> {
 /** Returns the files that tasks have written, each with the content that it last had in common with a seed. */
 function agreedFiles(
   { Agreed }: SeedRecord,
-  own: Contents,
-  seed: Contents,
-  volume: Contents,
+  { own, seed, volume }: Readonly<Record<'own' | 'seed' | 'volume', Contents>>,
+  isRelease: boolean,
 ): Map<string, string> {
-  const earlier = Object.entries(Agreed ?? {}).filter(([path]) => seed.has(path) || volume.has(path));
+  // A rollback also undoes the release that agreed, so that the next one leaves the task's file alone.
+  const isUndone = (path: string): boolean =>
+    !isRelease && seed.has(path) && seed.get(path) === own.get(path);
+  const earlier = Object.entries(Agreed ?? {}).filter(
+    ([path]) => (seed.has(path) || volume.has(path)) && !isUndone(path),
+  );
   const same = [...seed].filter(([path, content]) => content !== 'directory' && volume.get(path) === content);
   const isOfTask = ([path]: readonly [string, string]): boolean => volume.get(path) !== own.get(path);
   return new Map([...earlier, ...same].filter(isOfTask));
@@ -276,15 +308,35 @@ async function applyPaths(
   return deleted;
 }
 
+/** Gives a volume the owners and modes of its seed, or only the changes of the modes if a task has written to it. */
+async function applyAttributes(
+  volume: SafeDir,
+  stats: ReadonlyMap<string, SafeStat>,
+  { Modes, IsWritten }: SeedRecord,
+): Promise<void> {
+  const modes = new Map(Object.entries(Modes ?? {}));
+  for (const [path, stat] of [...stats].filter(([, { kind }]) => kind !== 'symlink')) {
+    const { mode } = attributesOf(stat);
+    const before = modes.get(path) ?? (stat.kind === 'file' ? mode & ~0o111 : mode);
+    if (!IsWritten) await volume.setAttributes(path, attributesOf(stat));
+    else if (mode !== before) {
+      // A task may have deleted or replaced it.
+      const old = await volume.stat(path).catch(() => undefined);
+      if (old?.kind === stat.kind)
+        await volume.setAttributes(path, { mode: mergeMode(old.mode, before, mode) });
+    }
+  }
+}
+
 /** Merges a seed into a volume, unless it is current or this task may not. A record of pending changes comes first. */
 async function applySeed(
   volume: SafeDir,
-  { top, entries }: { readonly top: SafeStat; readonly entries: ReadonlyMap<string, SeedEntry> },
+  { top, entries, origins }: Seed,
   { job, mode, isRestart, isRelease = false, keepsOwner, isInUse, signal }: SeedingStart,
 ): Promise<SeedOutcome> {
   const seed = new Map([...entries].map(([path, { content }]) => [path, content]));
   const stats = new Map([...entries].map(([path, { stat }]) => [path, stat]));
-  if (top.kind === 'directory') stats.set('', top);
+  if (top?.kind === 'directory') stats.set('', top);
   const hash = createHash('sha256')
     .update(JSON.stringify([[...seed], [...stats.values()].map(attributesOf)]))
     .digest('base64url');
@@ -311,16 +363,12 @@ async function applySeed(
   }
 
   const own = ownFiles(before, found);
-  const agreed = agreedFiles(before, own, seed, found);
-  const past = { own, agreed, wasWritten: before.IsWritten, wasFiles: before.IsFiles };
-  const { applied, isWritten, ...left } = mergeSeed({
-    ...past,
-    seed,
-    volume: found,
-    isInUse,
-    isFiles,
-    isRelease,
-  });
+  const contents = { own, seed, volume: found };
+  const agreed = agreedFiles(before, contents, isRelease);
+  const removable = new Set([...undonePaths(before, job), ...checkoutPaths(before, origins)]);
+  const past = { agreed, removable, wasWritten: before.IsWritten, wasFiles: before.IsFiles };
+  const now = { keepsOthers: !top, isInUse, isFiles, isRelease };
+  const { applied, isWritten, ...left } = mergeSeed({ ...contents, ...past, ...now });
   const { skipped, conflicts } = left;
   if (isRelease && conflicts.length > 0) return { ...left, deleted: [] };
   // What stays although the seed lacks it is the tasks' from now on.
@@ -330,6 +378,8 @@ async function applySeed(
     Files: Object.fromEntries(own),
     Agreed: Object.fromEntries(agreed),
     Pending: Object.fromEntries(applied.map((path) => [path, seed.get(path) ?? ''])),
+    ...nextHistory(before, { own, seed, origins, job, abandoned: removable.intersection(new Set(skipped)) }),
+    Modes: before.Modes,
     Seed: '',
     IsWritten: isWritten,
     IsOfRuns,
@@ -341,14 +391,25 @@ async function applySeed(
   const deleted = await applyPaths(volume, applied, { entries, found, signal });
 
   const isComplete = !skipped.some((path) => seed.has(path));
-  for (const [path, stat] of isComplete && !isWritten ? stats : [])
-    if (stat.kind !== 'symlink' && !(keepsOwner && path === ''))
-      await volume.setAttributes(path, attributesOf(stat));
+  if (keepsOwner) stats.delete('');
+  if (isComplete) await applyAttributes(volume, stats, record);
+  const Modes = Object.fromEntries([...stats].map(([path, stat]) => [path, attributesOf(stat).mode]));
   const Files = Object.fromEntries(ownFiles(record, seed));
   for (const path of applied) agreed.delete(path);
   const Agreed = Object.fromEntries(agreed);
-  await writeRecord(volume, { ...record, Files, Agreed, Pending: null, Seed: isComplete ? hash : '' });
-  return { ...left, deleted };
+  await writeRecord(volume, {
+    ...record,
+    Files,
+    Agreed,
+    Pending: null,
+    ...(isComplete && { Seed: hash, Modes }),
+  });
+  // A rollback leaves the file that an undone release has agreed with.
+  const unrestored = Object.keys(before.Agreed ?? {}).filter(
+    (path) =>
+      seed.has(path) && !agreed.has(path) && !applied.includes(path) && seed.get(path) !== found.get(path),
+  );
+  return { ...left, conflicts: [...new Set([...conflicts, ...unrestored])], deleted };
 }
 
 /**

@@ -29,6 +29,12 @@ export const filesDirectory = 'local/project';
 export const filesSeedOf = (mount: ComposeMount, context: ServiceContext): string =>
   `${seedsDirectory}/${pathLabel('files', mount, context)}`;
 
+/** Returns the reference of the files that a service has for a mount's volume so far. */
+export const earlierSeedOf = (mount: ComposeMount, context: ServiceContext): string | undefined =>
+  context.earlier
+    ?.get(context.serviceName)
+    ?.task?.Artifacts?.find(({ RelativeDest }) => RelativeDest === filesSeedOf(mount, context))?.GetterSource;
+
 /** Logs grow, and certificates are renewed, between two releases. A copy would miss that. */
 const changingFile = /\.(log|pem|crt|cer|key)$/i;
 
@@ -143,18 +149,10 @@ function existingVolume(mount: ComposeMount, context: ServiceContext): BindSourc
   if (!hasPathVolume('path', mount, context) || (found && !found.directory)) return undefined;
 
   if (mount.holds === 'data') return { kind: 'volume' };
-  const artifacts = context.earlier?.get(context.serviceName)?.task?.Artifacts;
-  const hadFiles = artifacts?.some(({ RelativeDest }) => RelativeDest === filesSeedOf(mount, context));
-  const hasFiles = found?.directory === 'filled' && !isLocalDatabase(mount, context);
+  const hadFiles = earlierSeedOf(mount, context) !== undefined;
+  const hasFiles = found?.directory === 'filled' && !context.localData?.includes(filesSeedOf(mount, context));
   return { kind: hasFiles || hadFiles ? 'late' : 'volume' };
 }
-
-/** Whether a database of this machine has appeared in a directory whose volume started empty, and so has its own. */
-export const isLocalDatabase = (mount: ComposeMount, context: ServiceContext): boolean =>
-  !mount.holds &&
-  context.localFile(mount.source)?.isDatabase === true &&
-  hasPathVolume('path', mount, context) &&
-  !hasPathVolume('files', mount, context);
 
 function pathOnThisNode({ source, readOnly }: ComposeMount, context: ServiceContext): string | undefined {
   const { absolute, hostPaths, remark } = context;

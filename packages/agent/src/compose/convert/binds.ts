@@ -3,15 +3,18 @@
 
 import { AppError } from '#base';
 import {
+  everyCheckout,
   isSystemPath,
   isTimeZonePath,
   legacyFilesDirectory,
   mountedFileItemPrefix,
   mountModeKey,
+  originTag,
 } from '#model';
 import type { ComposeMount } from '../read/values.ts';
-import { bindSourceOf, filesDirectory, filesSeedOf, isLocalDatabase, recordSource } from './bind-sources.ts';
+import { bindSourceOf, earlierSeedOf, filesDirectory, filesSeedOf, recordSource } from './bind-sources.ts';
 import { attribute, block, type HclNode } from './hcl.ts';
+import { rejection } from './key-warnings.ts';
 import { checkMayBecomeVolume, isLegacyCopy } from './legacy.ts';
 import { checkEnvFilesStay, mountIfPrivate, withheldFrom } from './private-files.ts';
 import type { ServiceContext } from './service-context.ts';
@@ -64,12 +67,13 @@ function addSeed(mount: ComposeMount, mounts: Mounts): string {
   const { context, uploads, contents } = mounts;
   const destination = filesSeedOf(mount, context);
   const found = context.localFile(mount.source);
-  const isHere =
-    found !== undefined &&
-    (found.directory !== 'empty' || mount.holds === 'files') &&
-    !isLocalDatabase(mount, context);
-  if (!found && mount.holds !== 'data')
-    context.remark(`${mount.source} is missing here, so its volume stays as it is`);
+  // An empty directory may only lack what Git ignores, or what another checkout has uploaded.
+  const hadAll = [everyCheckout, context.checkout].some(
+    (origin) => origin && earlierSeedOf(mount, context)?.includes(`${originTag(origin)}-`),
+  );
+  const isHere = found !== undefined && (found.directory !== 'empty' || mount.holds === 'files' || hadAll);
+  if (!isHere && mount.holds !== 'data')
+    context.remark(`${mount.source} is ${found ? 'empty' : 'missing'} here, so its volume stays as it is`);
 
   const earlier = context.earlier?.get(context.serviceName)?.task?.VolumeMounts;
   const before = earlier?.find(({ Destination }) => Destination === mount.target);
@@ -113,8 +117,11 @@ export function addBind(given: ComposeMount, mounts: Mounts): void {
   recordSource(mount, place, context);
   if (['volume', 'seeded', 'late'].includes(place.kind)) checkMayBecomeVolume(mount, context);
   if (place.kind === 'copy') checkMayBeCopy(mount, context);
-  if (place.kind !== 'path' && isLocalDatabase(mount, context))
-    context.remark(`${mount.source} is a database, so it is not uploaded: its volume has its own data`);
+  if (context.localData?.includes(filesSeedOf(mount, context)))
+    context.remark(
+      `${mount.source} has this machine's data, so it is not uploaded. To say so, add "${mountModeKey}: data" to the mount, or "${mountModeKey}: files" to upload it`,
+      'risk',
+    );
 
   if (place.kind === 'path') addHostPath({ ...mount, source: place.path }, mounts);
   else if (place.kind === 'volume') addEmptyVolume(mount, mounts);
@@ -159,8 +166,12 @@ function addHostPath(mount: ComposeMount, { context, binds, blocks }: Mounts): v
   context.data.isWritten ||= !readOnly && mount.holds !== 'files';
   context.data.hasOwnData ||= !readOnly && mount.holds !== 'files';
   if (mount.mustExist && !isStrict)
-    context.remark(
-      `"create_host_path: false" of ${target} is left out: it cannot be combined with "selinux"`,
+    context.findings.push(
+      rejection(
+        context,
+        'create_host_path',
+        `"create_host_path: false" of ${target} is not supported with "selinux": label the path on the node instead`,
+      ),
     );
   context.remark(`${source} is mounted from the node`, 'detail');
 }

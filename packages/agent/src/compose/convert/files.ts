@@ -5,6 +5,7 @@ import { AppError } from '#base';
 import { type ComposeMount, normalizedTarget, scalarString, tmpfsMounts } from '../read/values.ts';
 import { addBind, bindOptions } from './binds.ts';
 import { attribute, type HclNode } from './hcl.ts';
+import { rejection } from './key-warnings.ts';
 import { addConfig, addSecret, references } from './secret-files.ts';
 import type { ComposeService, ServiceContext } from './service-context.ts';
 import { artifactsOf, type Mounts } from './task-mounts.ts';
@@ -41,7 +42,10 @@ export function mountedFiles(service: ComposeService, context: ServiceContext): 
   };
   for (const mount of declared) {
     for (const option of mount.options.filter((each) => !carriedOptions[mount.type].test(each)))
-      context.remark(`the option "${option}" of ${mount.target} is left out`);
+      if (mount.type === 'tmpfs' && !harmlessTmpfsOption.test(option)) {
+        const problem = `the option "${option}" of ${mount.target} is not supported: a tmpfs takes a size in bytes, mode, uid, gid and exec`;
+        context.findings.push(rejection(context, option.replace(/=.*/, ''), problem));
+      } else context.remark(`the option "${option}" of ${mount.target} is left out`);
     const hostVolume = hostVolumeMount(mount, context);
     if (hostVolume) mounts.templates.push(hostVolume);
     else if (mount.type === 'bind') addBind(mount, mounts);
@@ -55,6 +59,8 @@ export function mountedFiles(service: ComposeService, context: ServiceContext): 
   };
 }
 
+/** Half of the memory is the default size. */
+const harmlessTmpfsOption = /^(size=50%|defaults|no(dir)?atime|relatime|a?sync|r?private)$/;
 const carriedOptions = { bind: bindOptions, volume: /^nocopy$/, tmpfs: carriedTmpfsOptions };
 
 /** Returns a service's mounts, one per target: its existing anonymous volumes, those of `volumes_from`, and its own. */

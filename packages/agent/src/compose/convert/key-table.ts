@@ -239,6 +239,10 @@ export const composeKeys: readonly ComposeKeyRule[] = [
     'build the image yourself, and name it in "image"',
     'false',
   ),
+  rejected(
+    service('volumes_from'),
+    "it can't share anonymous volumes or an image's VOLUMEs, so mount the same named volumes and paths in both services. If ignored, it shares only those",
+  ),
   rejected(service('volumes.[].image'), "copy the files into the service's image"),
   rejected(
     service('volumes.[].bind.recursive'),
@@ -289,7 +293,6 @@ export const composeKeys: readonly ComposeKeyRule[] = [
     service('gpus deploy.resources.reservations.devices'),
     'only reserves a number of NVIDIA GPUs, which the scheduler chooses',
   ),
-  warned(service('volumes_from'), 'shares only named volumes and paths'),
   warned(service('volumes.[].volume.nocopy'), 'works only for Docker volumes', 'false'),
   warned(service('volumes.[].volume.subpath'), 'makes that directory a volume of its own'),
   warned(top('volumes.*.labels'), 'applies only to Docker volumes'),

@@ -117,6 +117,10 @@ export interface StackOptions {
   readonly earlierPathSources?: Readonly<Record<string, readonly string[] | null>> | null | undefined;
   /** Whether a service is replaced on request. */
   readonly isRecreated?: (service: string) => boolean;
+  /** The destinations of the uploads that are this machine's data, and stay here. */
+  readonly localData?: readonly string[] | undefined;
+  /** Identifies the machine and directory of the files. */
+  readonly checkout?: string;
   /** The services for whose second instance no node has capacity. */
   readonly stopsFirst?: readonly string[] | undefined;
   /** Set if the job only serves to list the project's Docker volumes. */

@@ -434,7 +434,7 @@ test('the options of a volume, a tmpfs and a bind mount are converted or reporte
       tmpfs_options: [{ size: 64 * 2 ** 20, mode: 0o1777, uid: 999, exec: true }],
     },
   ]);
-  assert.match(notes, /db: the option "suid" of \/run is left out/);
+  assert.match(notes, /db: the option "suid" of \/run is not supported/);
 });
 
 test('a disk below /run/media is local data', () => {

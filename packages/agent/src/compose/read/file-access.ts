@@ -15,8 +15,6 @@ export interface LocalFile {
   readonly isForeign?: boolean;
   /** Set for a directory. One that has only a placeholder for Git is empty. */
   readonly directory?: 'empty' | 'filled' | undefined;
-  /** Whether it is the data directory of a database server. */
-  readonly isDatabase?: boolean;
 }
 
 /** Variables that an env file can refer to besides the project's, which take precedence. */

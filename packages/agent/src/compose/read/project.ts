@@ -6,7 +6,6 @@ import { existsSync, globSync, lstatSync, readdirSync, readFileSync, readlinkSyn
 import { homedir } from 'node:os';
 import { basename, delimiter, dirname, join, relative, resolve } from 'node:path';
 import { AppError, decodeTextFile } from '#base';
-import { isDatabaseDirectory } from './database-directory.ts';
 import { parseEnvFile } from './env-file.ts';
 import type { ComposeProjectFiles } from './file-access.ts';
 
@@ -170,9 +169,8 @@ export function projectFiles(directory: string, values: Variables): ComposeProje
       ];
       const isForeign = !deployers.includes(found.uid);
       const directory = found.isDirectory() ? directoryContent(absolute(path)) : undefined;
-      const isDatabase = directory === 'filled' && isDatabaseDirectory(absolute(path));
       const { uid, gid } = found;
-      return { mode: found.mode & 0o777, uid, gid, text, bytes, isForeign, directory, isDatabase };
+      return { mode: found.mode & 0o777, uid, gid, text, bytes, isForeign, directory };
     },
   };
 }
@@ -205,9 +203,12 @@ function readableBytes(path: string): Buffer | undefined {
   }
 }
 
+/** Whether a file only keeps its directory in Git. */
+export const isPlaceholder = (path: string): boolean => /(^|\/)\.(gitkeep|keep|gitignore)$/.test(path);
+
 function directoryContent(path: string): 'empty' | 'filled' {
   try {
-    return readdirSync(path).every((name) => /^\.(gitkeep|keep|gitignore)$/.test(name)) ? 'empty' : 'filled';
+    return readdirSync(path).every(isPlaceholder) ? 'empty' : 'filled';
   } catch (error) {
     // A container has made it its own.
     if ((error as NodeJS.ErrnoException).code === 'EACCES') return 'filled';

@@ -316,13 +316,17 @@ test('a wrong, contradictory or misplaced declaration is reported', () => {
 });
 
 test('a volume that started empty gets late files, unless they are data', () => {
-  const withoutDirectory = (web: object, inspection: object = {}, found?: object): ReleasePlan => {
+  const withoutDirectory = (web: object, inspection: object = {}): ReleasePlan => {
     const text = JSON.stringify({ name: 'shop', services: { web: { restart: 'always', ...web } } });
-    return plan({}, { ...inspection, source: { text, files: { ...files, localFile: () => found } } });
+    return plan({}, { ...inspection, source: { text, files: { ...files, localFile: () => undefined } } });
   };
   const first = withoutDirectory(declaring(undefined));
-  const database = { ...local['./data'], isDatabase: true };
-  assert.equal(withoutDirectory(declaring(undefined), after(first), database).hcl, first.hcl);
+  const localData = plan(declaring(undefined), after(first))
+    .stack.uploads.get('web')
+    ?.map((each) => each.destination);
+  const held = plan(declaring(undefined), { ...after(first), localData });
+  assert.equal(held.hcl, first.hcl);
+  assert.match(notes(held), /\.\/data has this machine's data, so it is not uploaded/);
   assert.equal(plan(declaring('data'), after(first)).hcl, first.hcl);
 
   for (const holds of ['files', undefined]) {
@@ -330,7 +334,6 @@ test('a volume that started empty gets late files, unless they are data', () => 
     assert.deepEqual(late.stack.hostVolumes, first.stack.hostVolumes);
     assert.equal(late.stack.uploads.get('web')?.[0]?.isOwnerOnly, false);
     assert.equal(withoutDirectory(declaring(holds), after(late)).hcl, late.hcl);
-    assert.equal(withoutDirectory(declaring(undefined), after(late), database).stack.uploads.size, 0);
   }
 });
 
@@ -413,4 +416,25 @@ test('only a release with new files can fail on a conflict, until it has succeed
     ),
     [true, true, false, false],
   );
+});
+
+test('a rollback names the version that it brings back, even if that was not stable', () => {
+  const first = { ...withRelease(plan({}).job, undefined), Version: 3 };
+  assert.equal(withRevertedRelease(first, { ...first, Version: 4 }).Release?.RestoredVersion, 3);
+});
+
+test('a mount setting that would lose its effect is rejected, unless the file accepts that', () => {
+  const bind = { create_host_path: false, selinux: 'z' };
+  const inspection = { node: { pin: { hostname: 'm1' } } };
+  const isRejected = (web: object): boolean =>
+    plan(web, inspection, { other: { image: 'b:1', volumes: ['/a'] } }).findings.some(
+      ({ kind }) => kind === 'error',
+    );
+  for (const [key, web] of Object.entries({
+    volumes_from: { volumes_from: ['other'] },
+    size: { tmpfs: ['/t:size=10%'] },
+    suid: { tmpfs: ['/t:noatime,suid'] },
+    create_host_path: { volumes: [{ type: 'bind', source: '/srv', target: '/srv', bind }] },
+  }))
+    assert.deepEqual([isRejected(web), isRejected({ ...web, 'x-serai-ignore': [key] })], [true, false], key);
 });

@@ -20,6 +20,7 @@ import { type ComposeProject, convertCompose } from '../convert/convert.ts';
 import { type Finding, findingsOf, rankedFindings } from '../convert/findings.ts';
 import type { EarlierService, PushedContent } from '../convert/service-context.ts';
 import type { ConvertedStack } from '../convert/stack.ts';
+import { checkoutOf } from './checkout.ts';
 import { type ComposeJob, composeJobOf, securityRiskOf } from './converted-job.ts';
 import { dockerVolumesOf } from './data-mounts.ts';
 import { hasData, type ImageSources, isLatestTag, isPullRequested } from './image-sources.ts';
@@ -46,7 +47,7 @@ export interface ReleasePlan extends ComposeJob {
 }
 
 /** What the conversion of a release's files depends on, apart from the pushed content. */
-type ConversionInput = Inspection & Pick<ComposeProject, 'stopsFirst'>;
+type ConversionInput = Inspection & Pick<ComposeProject, 'stopsFirst' | 'localData'>;
 /** A release's job, with all else that its conversion has found. */
 type ConvertedRelease = ComposeJob & Pick<ReleasePlan, 'stack'>;
 
@@ -55,10 +56,10 @@ export function convertRelease(
   inspection: ConversionInput,
   pushed: PushedContent = { images: new Map(), files: new Map() },
 ): ConvertedRelease {
-  const { stopsFirst } = inspection;
+  const { stopsFirst, localData } = inspection;
   // A `-migrate` that fails returns to Docker Compose, not to an earlier release.
   const reverts = !inspection.isMigration;
-  const stack = convertCompose({ ...optionsOf(inspection), pushed, stopsFirst, reverts });
+  const stack = convertCompose({ ...optionsOf(inspection), pushed, stopsFirst, localData, reverts });
   return { ...composeJobOf(stack, '.', inspection.namespace), stack };
 }
 
@@ -166,6 +167,7 @@ function optionsOf(inspection: Inspection): ComposeProject {
     namespace: inspection.namespace,
     volumes,
     earlier,
+    checkout: checkoutOf(source),
     earlierPathSources: inspection.record?.PathSources,
     oversubscribes: inspection.oversubscribes,
     allowEgress: request.allowEgress,

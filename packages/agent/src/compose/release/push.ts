@@ -23,10 +23,13 @@ import {
   pushedNameOf,
   pushedReference,
 } from '#model';
+import type { ComposeProject } from '../convert/convert.ts';
 import type { ComposeBuild, PushedContent } from '../convert/service-context.ts';
 import type { ConvertedStack } from '../convert/stack.ts';
+import { checkoutOf } from './checkout.ts';
 import { type ImageSources, isStoredPrivate, type PrivateSource, storedTagOf } from './image-sources.ts';
 import type { ComposeSession } from './session.ts';
+import { withOrigins } from './upload-origins.ts';
 import { uploadOwners } from './upload-owners.ts';
 import { listUpload, uploadReference } from './uploads.ts';
 
@@ -44,6 +47,7 @@ export interface PushSession extends ComposeSession {
 interface PushBasis {
   /** The project's job before the release. */
   readonly job?: Job | undefined;
+  readonly source?: ComposeProject;
   readonly imageSources?: ImageSources;
   readonly node?: { readonly isThisMachine: boolean };
   readonly request?: { readonly noBuild?: boolean };
@@ -103,7 +107,7 @@ class TemporaryImages {
 async function buildAndPush(
   session: PushSession,
   stack: ConvertedStack,
-  { job: previous, imageSources, node }: PushBasis,
+  { job: previous, imageSources, node, source }: PushBasis,
 ): Promise<PushedContent> {
   const { client, signal, env } = session;
   const { job, builds, imagePlatforms } = stack;
@@ -166,15 +170,16 @@ async function buildAndPush(
     images.set(service, pushedReference(`${name}:${storedTagOf(source.tag, isPrivate)}`, id));
   }
 
-  return { images, files: await pushChangedFiles(session, stack, localIds) };
+  return { images, files: await pushChangedFiles(session, stack, localIds, source) };
 }
 
 async function pushChangedFiles(
   session: PushSession,
   stack: ConvertedStack,
   localIds: ReadonlyMap<string, string>,
+  source: ComposeProject | undefined,
 ): Promise<Map<string, string>> {
-  const { client, signal } = session;
+  const { client, signal, env } = session;
   const withImageUser = uploadOwners(session, stack, localIds);
   const files = new Map<string, string>();
   for (const [service, own] of stack.uploads)
@@ -184,12 +189,15 @@ async function pushChangedFiles(
       // An image's user is no part of the comparison, so unchanged files restart nothing.
       const owned =
         listed.kept && !upload.isRecreated ? undefined : await withImageUser(upload, listed.entries);
-      const push = (): Promise<PushResult> =>
-        session.pushing(name, (onProgress) =>
-          pushEntries(owned ?? listed.entries, { client, name, signal, onProgress }),
+      const push = async (): Promise<string> => {
+        const own = { ...listed, entries: owned ?? listed.entries };
+        const sent = source ? await withOrigins(own, upload, { env, checkout: checkoutOf(source) }) : own;
+        const result = await session.pushing(name, (onProgress) =>
+          pushEntries(sent.entries, { client, name, signal, onProgress }),
         );
-      const reference = listed.kept && !owned ? listed.kept : uploadReference(name, listed, await push());
-      files.set(`${service}/${upload.destination}`, reference);
+        return uploadReference(name, sent, result);
+      };
+      files.set(`${service}/${upload.destination}`, listed.kept && !owned ? listed.kept : await push());
     }
   return files;
 }

@@ -16,6 +16,7 @@ import { exposureChanges } from './exposure.ts';
 import { checkBindAddress, checkDockerFirewall, hostSettingNotes } from './host-settings.ts';
 import { chooseImageSources, type ImageSources, isPullRequested } from './image-sources.ts';
 import { type Inspection, inspectProject } from './inspect.ts';
+import { findLocalData } from './local-data.ts';
 import { localImages } from './local-images.ts';
 import { dataLeftBehind, otherFiles, type ReleaseLoss, removedServices } from './losses.ts';
 import { filesOmittedByMigration } from './migration-changes.ts';
@@ -62,10 +63,12 @@ async function imageSourcesOf(
 
 /** Plans and checks a release, and reports its findings. It builds and changes nothing. */
 export async function draftRelease(session: UpSession, source: ComposeProject, request: UpRequest) {
-  const found = await inspectProject(session, source, request);
-  const converted = convertRelease(found);
-  const first = planSelected(found, converted);
+  const inspected = await inspectProject(session, source, request);
+  const whole = convertRelease(inspected);
+  const first = planSelected(inspected, whole);
   checkNoErrors(first.findings);
+  const found = { ...inspected, localData: await findLocalData(session, inspected, first.stack) };
+  const converted = found.localData.length > 0 ? convertRelease(found) : whole;
   const inspection = { ...found, imageSources: await imageSourcesOf(session, found, first) };
   if (request.migrate && !inspection.isMigration)
     session.note('the project is already migrated, so this is an update');

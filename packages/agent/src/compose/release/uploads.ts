@@ -27,7 +27,7 @@ function comparable(entry: PackedEntry): PackedEntry {
 }
 
 /** Files of a service, as they would be pushed. */
-interface ListedUpload {
+export interface ListedUpload {
   readonly entries: readonly PackedEntry[];
   /** Ends the tag in the job's reference, so that the next release can tell whether they have changed. */
   readonly suffix: string;

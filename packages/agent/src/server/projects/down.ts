@@ -1,15 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Stops a project, and for a purge deletes its volumes, variable, images, job and record.
 
-import {
-  ClientHostVolume_CheckSeed,
-  type HostVolume,
-  HostVolume_Delete,
-  type Job,
-  Job_Deregister,
-  make,
-  Project_Down,
-} from '@serai/api';
+import { type HostVolume, HostVolume_Delete, type Job, Job_Deregister, Project_Down } from '@serai/api';
 import { AppError, must, poll, retry } from '#base';
 import {
   crashedDuringDeployment,
@@ -38,10 +30,9 @@ import {
   unnameImage,
   updateOperation,
 } from '#state';
-import { callNode } from '../cluster/to-node.ts';
-import type { Reply } from '../core/endpoint.ts';
 import type { OperationKind, OperationRun } from '../operations/kind.ts';
 import { preemptOperation } from '../operations/start.ts';
+import { isUnwrittenVolume } from '../volumes/seed-check.ts';
 import type { ProjectContext, ProjectName } from './context.ts';
 import { awaitStopped, projectStopTimeoutMs, untilJob } from './job-steps.ts';
 import { awaitMigration } from './migrations.ts';
@@ -51,8 +42,6 @@ import { otherJobUsingVolume } from './shared-volumes.ts';
 const unlistingWait = { everyMs: 250, retries: 240 };
 /** A node that is ready gets two minutes to connect again, as it must after a server has stopped. Then the operation fails. */
 const reconnectWait = { everyMs: 3_000, retries: 40 };
-/** Milliseconds that a node has to compare a volume with its seed. After that, the volume is kept. */
-const seedCheckTimeoutMs = 30_000;
 
 interface DownArgs extends ProjectName {
   /** Whether the data that Docker Compose would keep outside the project's volumes remains. */
@@ -175,24 +164,14 @@ async function deleteIfUnwritten(run: Run, { ID, Name, NodeID }: HostVolume): Pr
   const { context } = run;
   if (activeRelocation(context.store.snapshot(), ID)) return;
 
-  const method = ClientHostVolume_CheckSeed;
-  const args = make(method.request, { NodeID, ID, Region: context.options.region });
-  const timeout = new AbortController();
-  const timer = context.clock.after(seedCheckTimeoutMs, () =>
-    timeout.abort(new AppError('timeout', 'its node did not respond')),
-  );
-  const rpc = { signal: AbortSignal.any([run.signal, timeout.signal]) };
   try {
-    const reply = await callNode(context, { nodeId: NodeID, from: method, to: method, args, rpc });
-    if (!(reply as Reply<typeof method>).IsUnwritten) return;
+    if (!(await isUnwrittenVolume(context, { ID, NodeID }, run.signal))) return;
 
     await deleteVolumeWithRetries(run, { ID, NodeID });
     await run.log(`Deleted host volume ${Name}, which held only uploaded files`);
   } catch (error) {
     run.signal.throwIfAborted();
     await run.log(`Could not check or delete host volume ${Name}: ${AppError.from(error).message}`);
-  } finally {
-    timer.cancel();
   }
 }
 

@@ -3,6 +3,7 @@
 
 import {
   type HostVolume,
+  HostVolume_CheckSeed,
   HostVolume_Create,
   HostVolume_Delete,
   HostVolume_Get,
@@ -20,6 +21,7 @@ import { withHostVolumeState } from '#volumes';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
 import { query } from '../core/query.ts';
 import type { VolumeContext } from './context.ts';
+import { isUnwrittenVolume } from './seed-check.ts';
 import { removeHostVolume } from './volume-deletion.ts';
 import { upsertHostVolume } from './volume-writes.ts';
 
@@ -39,6 +41,11 @@ export function volumeEndpoints(context: VolumeContext): readonly Endpoint[] {
         return { index, value: { Volume: withHostVolumeState(snapshot, row) } };
       }),
     ),
+    endpoint(HostVolume_CheckSeed, async ({ ID }, { guard, signal }) => {
+      const volume = guard.ifVisible(context.store.snapshot().get('hostVolumes', ID));
+      if (!volume) throw new AppError('not-found', 'volume not found');
+      return { IsUnwritten: await isUnwrittenVolume(context, volume, signal) };
+    }),
     listEndpoint(context),
     ...claimEndpoints(context),
   ];

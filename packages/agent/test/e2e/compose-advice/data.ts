@@ -234,14 +234,15 @@ export const fileAdvice: readonly Advice[] = [
     file: 'client/task-runner/hooks/volume-seeds.ts',
     says: 'To replace them, first run',
     provoke: async (app) => {
-      app.file('out/report', 'mine');
+      await app.sees('web', 'echo own >/site/page', '');
+      app.file('site/page', 'mine');
       return await app.composeFails('up');
     },
     follow: async (app, command) => {
       await app.sees('web', 'busybox ln -sf busybox /bin/tar', '');
-      await app.ok(command.replace('FILE', 'out/report').replace('FILE', 'report'));
+      await app.ok(command.replace('FILE', 'site/page').replace('FILE', 'page'));
       await app.compose('up');
-      await app.sees('web', 'cat /out/report', 'mine');
+      await app.sees('web', 'cat /site/page', 'mine');
     },
   },
   {

@@ -97,17 +97,15 @@ export async function checkWritableMounts(machine: ComposeMachine): Promise<void
 export async function checkDeclaredMounts(machine: ComposeMachine): Promise<void> {
   const { write, define, compose, sh } = await deployer(machine, 'declared');
   const late = { type: 'bind', source: './late', target: '/late' };
-  define({
-    cms: {
-      ...base,
-      volumes: [{ type: 'bind', source: './site', target: '/site', 'x-serai-mount': 'files' }, late],
-    },
-  });
+  const site = { type: 'bind', source: './site', target: '/site', 'x-serai-mount': 'files' };
+  define({ cms: { ...base, volumes: [site, late] } });
   write({ 'site/page': 'one\n', 'site/count': '0\n' });
   await compose('up');
   sh('cms', 'echo 9 >/site/count; echo own >/late/own');
 
   write({ 'site/page': 'two\n', 'site/logo.png': '\0', 'late/conf': 'late\n' });
+  await assert.rejects(compose('up'), /late may have this machine's data/);
+  define({ cms: { ...base, volumes: [site, { ...late, 'x-serai-mount': 'files' }] } });
   await compose('up');
   assert.equal(sh('cms', 'echo $(cat /site/page /site/count /late/*)'), 'two 9 late own');
   await assert.rejects(

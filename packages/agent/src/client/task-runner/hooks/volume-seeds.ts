@@ -12,7 +12,7 @@ import { taskEnv } from '../../task/env-builder.ts';
 import { taskEvents } from '../../task/task-events.ts';
 import type { TaskContext, TaskHook } from '../../task/task-hook.ts';
 import type { CsiVolumes } from '../../volumes/open-csi.ts';
-import { linkSeededFile, type SeedOutcome, seedVolume } from '../../volumes/seed.ts';
+import { linkSeededFile, type SeedOutcome, seedVolume, unseedVolume } from '../../volumes/seed.ts';
 import { mountOf } from './volume-mounts.ts';
 
 /** Number of files that an event names. */
@@ -20,6 +20,10 @@ const namedFiles = 3;
 
 const seededMounts = ({ task }: TaskContext): VolumeMount[] =>
   (task.VolumeMounts ?? []).filter(({ Seed }) => Seed);
+
+/** Returns the mounts of volumes that started empty, and that only another version of the job may have seeded. */
+const unseededMounts = ({ task, group }: TaskContext): VolumeMount[] =>
+  (task.VolumeMounts ?? []).filter(({ Seed, Volume }) => !Seed && startedEmpty(group.Volumes?.[Volume]));
 
 /** Returns a path on a volume's file system that no task can reach. */
 function linkPath({ alloc, task }: TaskContext, volume: string): string {
@@ -31,7 +35,7 @@ const named = (paths: readonly string[]): string =>
   `${paths.slice(0, namedFiles).join(', ')}${paths.length > namedFiles ? ', …' : ''}`;
 
 const doubts = {
-  database: 'could be mixed into a database of the service',
+  database: 'could damage a database of the service',
   open: 'could replace a database that another instance has open',
   size: 'cannot be checked, since the volume is too large to compare',
 };
@@ -92,6 +96,12 @@ export const volumeSeedsHook = ({ csi }: { readonly csi: Pick<CsiVolumes, 'mount
     prestart: async (context, { env }) => {
       const { job, first, signal } = context;
       const mounts: Mount[] = [];
+      for (const asked of unseededMounts(context)) {
+        const { source, target } = mountOf(context, asked, csi.mounts);
+        const start = { job, isRestart: !first, isInUse: false, signal };
+        const outcome = await locks.for(source).run(signal, () => unseedVolume(new SafeDir(source), start));
+        report(context, { ...outcome, isFile: false }, target);
+      }
       for (const asked of seededMounts(context)) {
         const Destination = taskEnv(env, context).replace(asked.Destination);
         const mount = mountOf(context, { ...asked, Destination }, csi.mounts);

@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: MPL-2.0
+// Keeps what a service has written on this machine out of the volume that it writes to in the cluster.
+
+import { access, constants } from 'node:fs/promises';
+import { posix } from 'node:path';
+import { routes } from '@serai/api';
+import { AppError } from '#base';
+import { hostVolumePrefixes, mountModeKey, tasksOf } from '#model';
+import type { ConvertedStack } from '../convert/stack.ts';
+import { isDatabaseDirectory } from '../read/database-directory.ts';
+import { isPlaceholder } from '../read/project.ts';
+import type { Inspection } from './inspect.ts';
+import type { ComposeSession } from './session.ts';
+import { unignoredFiles } from './upload-origins.ts';
+import { listUpload } from './uploads.ts';
+
+/** Whether a container has made a directory its own, as database servers do. */
+const isUnreadable = async (path: string): Promise<boolean> =>
+  Boolean(await access(path, constants.R_OK).catch(() => true));
+
+/**
+ * Returns the destinations of the uploads that must stay on this machine.
+ * @throws AppError `conflict` if only a declaration can tell whether a directory holds files or data
+ */
+export async function findLocalData(
+  { client, env, signal }: ComposeSession,
+  { job, namespace, hostVolumes, request }: Inspection,
+  stack: Pick<ConvertedStack, 'job' | 'uploads'>,
+): Promise<string[]> {
+  const [prefix] = hostVolumePrefixes(namespace, stack.job);
+  const released = tasksOf(job).flatMap(({ Artifacts }) => Artifacts ?? []);
+  // A run has no need for them, and leaves a release's files as they are.
+  const isRun = request.selection?.keeps === 'none';
+  const held = new Set<string>();
+  for (const upload of [...stack.uploads.values()].flat()) {
+    const { destination, isSeed, isOwnerOnly, holds, paths } = upload;
+    const label = posix.basename(destination);
+    const volumeOf = (name: string) => hostVolumes?.find(({ Name }) => Name === prefix + name);
+    const volume = volumeOf(label) ?? volumeOf(label.replace(/^files/, 'path'));
+    const source = paths[0]?.source;
+    if (!isSeed || isOwnerOnly || holds || !volume || !source) continue;
+
+    const earlier = released.find(({ RelativeDest }) => RelativeDest === destination)?.GetterSource;
+    const isFirst = !volumeOf(label) && earlier === undefined;
+    const unignored = await unignoredFiles(source, env);
+    const isIgnored = unignored !== undefined && [...unignored.keys()].every(isPlaceholder);
+    if (
+      !isFirst &&
+      (!isIgnored || isRun || (await listUpload({ ...upload, earlier, isRecreated: false })).kept)
+    )
+      continue;
+
+    const isDatabase = isFirst && (isDatabaseDirectory(source) || (await isUnreadable(source)));
+    const check = client.value(routes.volumes.checkSeed, { params: { id: volume.ID } });
+    if ((await check.catch(() => signal.throwIfAborted()))?.IsUnwritten && !isDatabase) continue;
+    if (!isFirst || !(isIgnored || isDatabase || isRun))
+      throw new AppError(
+        'conflict',
+        `${source} may have this machine's data, and its volume the service's own. Add "${mountModeKey}: data" to the mount to stop uploading it, or "${mountModeKey}: files" to upload it, in the long syntax`,
+      );
+    held.add(destination);
+  }
+  return [...held];
+}

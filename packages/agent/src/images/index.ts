@@ -21,6 +21,7 @@ export {
   packFiles,
   unpackFiles,
 } from './files.ts';
+export { unignoredFiles } from './git-files.ts';
 export { type BuiltImage, buildImage } from './push/build.ts';
 export type { BuildDefinition, BuildRequest } from './push/build-command.ts';
 export {

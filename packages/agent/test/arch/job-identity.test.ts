@@ -51,6 +51,7 @@ const comparers = {
   'it defines the comparison': ['model/job-identity.ts'],
   'it compares a record of its own, not an allocation or a deployment': [
     'client/stats/usage-log.ts',
+    'client/volumes/seed-history.ts',
     'client/volumes/seed.ts',
     'state/operations/project/history.ts',
   ],

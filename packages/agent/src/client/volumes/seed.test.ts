@@ -354,8 +354,8 @@ test('a conflict in a file that may be a database is reported as one, so that no
   assert.deepEqual([doubtAbout('binary'), doubtAbout('text')], ['database', undefined]);
 });
 
-const version = (Version: number, RestoredVersion?: number) => ({
-  job: { ...names, CreateIndex: 1, Version, Release: { RestoredVersion } },
+const version = (Version: number, RestoredVersion: number | null = null) => ({
+  job: { ...names, CreateIndex: 1, Version, Release: { StartVersion: 0, Groups: null, RestoredVersion } },
 });
 
 test('a rollback deletes what the undone releases have added, unless a task has written it', async (t) => {

@@ -61,6 +61,8 @@ export interface Upload {
   readonly isRecreated: boolean;
   /** The service's `user`, or ''. */
   readonly user: string;
+  /** Identifies the machine and directory that they are from. */
+  readonly checkout: string | undefined;
   /** What the service has there so far. */
   readonly earlier: string | undefined;
 }

@@ -40,6 +40,7 @@ export function artifactsOf({ uploads, contents, user, context }: Mounts): HclNo
     holds: contents.get(destination),
     isOwnerOnly: destination.startsWith(`${seedsDirectory}/path.`),
     isRecreated: context.isRecreated?.(serviceName) === true,
+    checkout: context.checkout,
     earlier: before?.find(({ RelativeDest }) => RelativeDest === destination)?.GetterSource,
   }));
   const present = all.filter(({ paths }) => paths.length > 0);

@@ -52,7 +52,7 @@ function project(t: TestContext) {
     release: async (): Promise<unknown> => {
       const upload = must(stack().uploads.get('web')?.[0], 'upload');
       const checkout = checkoutOf(source);
-      const sent = await withOrigins(await listUpload(upload), upload, { env, checkout });
+      const sent = await withOrigins(await listUpload(upload), upload, env);
       const reference = uploadReference('shop/web:files', sent, {
         image: { ID: `sha256:${'1'.repeat(64)}` },
       } as never);

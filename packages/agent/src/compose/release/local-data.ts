@@ -5,13 +5,13 @@ import { access, constants } from 'node:fs/promises';
 import { posix } from 'node:path';
 import { routes } from '@serai/api';
 import { AppError } from '#base';
+import { unignoredFiles } from '#images';
 import { hostVolumePrefixes, mountModeKey, tasksOf } from '#model';
 import type { ConvertedStack } from '../convert/stack.ts';
 import { isDatabaseDirectory } from '../read/database-directory.ts';
 import { isPlaceholder } from '../read/project.ts';
 import type { Inspection } from './inspect.ts';
 import type { ComposeSession } from './session.ts';
-import { unignoredFiles } from './upload-origins.ts';
 import { listUpload } from './uploads.ts';
 
 /** Whether a container has made a directory its own, as database servers do. */

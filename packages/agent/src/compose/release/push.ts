@@ -23,10 +23,8 @@ import {
   pushedNameOf,
   pushedReference,
 } from '#model';
-import type { ComposeProject } from '../convert/convert.ts';
 import type { ComposeBuild, PushedContent } from '../convert/service-context.ts';
 import type { ConvertedStack } from '../convert/stack.ts';
-import { checkoutOf } from './checkout.ts';
 import { type ImageSources, isStoredPrivate, type PrivateSource, storedTagOf } from './image-sources.ts';
 import type { ComposeSession } from './session.ts';
 import { withOrigins } from './upload-origins.ts';
@@ -47,7 +45,6 @@ export interface PushSession extends ComposeSession {
 interface PushBasis {
   /** The project's job before the release. */
   readonly job?: Job | undefined;
-  readonly source?: ComposeProject;
   readonly imageSources?: ImageSources;
   readonly node?: { readonly isThisMachine: boolean };
   readonly request?: { readonly noBuild?: boolean };
@@ -107,7 +104,7 @@ class TemporaryImages {
 async function buildAndPush(
   session: PushSession,
   stack: ConvertedStack,
-  { job: previous, imageSources, node, source }: PushBasis,
+  { job: previous, imageSources, node }: PushBasis,
 ): Promise<PushedContent> {
   const { client, signal, env } = session;
   const { job, builds, imagePlatforms } = stack;
@@ -170,14 +167,13 @@ async function buildAndPush(
     images.set(service, pushedReference(`${name}:${storedTagOf(source.tag, isPrivate)}`, id));
   }
 
-  return { images, files: await pushChangedFiles(session, stack, localIds, source) };
+  return { images, files: await pushChangedFiles(session, stack, localIds) };
 }
 
 async function pushChangedFiles(
   session: PushSession,
   stack: ConvertedStack,
   localIds: ReadonlyMap<string, string>,
-  source: ComposeProject | undefined,
 ): Promise<Map<string, string>> {
   const { client, signal, env } = session;
   const withImageUser = uploadOwners(session, stack, localIds);
@@ -190,8 +186,7 @@ async function pushChangedFiles(
       const owned =
         listed.kept && !upload.isRecreated ? undefined : await withImageUser(upload, listed.entries);
       const push = async (): Promise<string> => {
-        const own = { ...listed, entries: owned ?? listed.entries };
-        const sent = source ? await withOrigins(own, upload, { env, checkout: checkoutOf(source) }) : own;
+        const sent = await withOrigins({ ...listed, entries: owned ?? listed.entries }, upload, env);
         const result = await session.pushing(name, (onProgress) =>
           pushEntries(sent.entries, { client, name, signal, onProgress }),
         );

@@ -1,40 +1,23 @@
 // SPDX-License-Identifier: MPL-2.0
-// Asks Git which checkouts have the files of a mounted directory, and sends the answer with their upload.
+// Tells the nodes which checkouts have the files of a mounted directory, as part of their upload.
 
 import { posix } from 'node:path';
-import { mustRunProgram } from '#base';
+import { unignoredFiles } from '#images';
 import { everyCheckout, originTag, type SeedOrigins, seedOriginsPath } from '#model';
 import type { Upload } from '../convert/service-context.ts';
 import { isDatabaseDirectory } from '../read/database-directory.ts';
 import type { ComposeSession } from './session.ts';
 import type { ListedUpload } from './uploads.ts';
 
-/** Milliseconds that Git has to list a mounted directory. Then it counts as outside of a repository. */
-const gitListTimeoutMs = 30_000;
-/** Maximum length in characters of that list. With a longer one, the directory counts as outside of a repository. */
-const maxGitListLength = 16 * 1024 * 1024;
-
-/** Returns for each file of a directory that Git doesn't ignore whether it is tracked, or undefined if Git can't tell. */
-export async function unignoredFiles(
-  cwd: string,
-  env: ComposeSession['env'],
-): Promise<Map<string, boolean> | undefined> {
-  const args = '-c core.fsmonitor=false ls-files -z -t --cached --others --exclude-standard'.split(' ');
-  const options = { cwd, env, timeoutMs: gitListTimeoutMs, keptLength: maxGitListLength };
-  const result = await mustRunProgram('git', args, options).catch(() => undefined);
-  const lines = result?.stdout.split('\0').slice(0, -1);
-  return lines && new Map(lines.map((line) => [line.slice(2), !line.startsWith('?')]));
-}
-
 /** Adds the `SeedOrigins` to the upload of a directory, and tags it if the same checkouts have all of its files. */
 export async function withOrigins(
   listed: ListedUpload,
-  { isSeed, isOwnerOnly, holds, paths: [pushed] }: Upload,
-  { env, checkout }: Pick<ComposeSession, 'env'> & { readonly checkout: string },
+  { isSeed, isOwnerOnly, holds, checkout, paths: [pushed] }: Upload,
+  env: ComposeSession['env'],
 ): Promise<ListedUpload> {
   const [top, ...below] = listed.entries;
   if (!isSeed || isOwnerOnly || holds === 'data' || !pushed || top?.kind !== 'directory') return listed;
-  if (isDatabaseDirectory(pushed.source)) return listed;
+  if (!checkout || isDatabaseDirectory(pushed.source)) return listed;
 
   const entries = below.map(({ path, kind }) => ({ path: posix.relative(top.path, path), kind }));
   const known =

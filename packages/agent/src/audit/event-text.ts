@@ -12,7 +12,7 @@ import { jobEffectOf } from './operation.ts';
 const maxValueLength = 512;
 
 /** Maximum number of policies, roles or permissions in an audit event. Further ones are replaced by `…`. */
-const maxListLength = 64;
+const maxListedNames = 64;
 
 const quoted = (value: string): string =>
   JSON.stringify(value.length > maxValueLength ? `${value.slice(0, maxValueLength)}…` : value);
@@ -20,7 +20,7 @@ const quoted = (value: string): string =>
 /** `,"name":["a","b"]`, or nothing. */
 function list(name: string, values: readonly string[] | undefined): string {
   if (values === undefined || values.length === 0) return '';
-  const kept = values.length > maxListLength ? [...values.slice(0, maxListLength), '…'] : values;
+  const kept = values.length > maxListedNames ? [...values.slice(0, maxListedNames), '…'] : values;
   return `,"${name}":[${kept.map(quoted).join(',')}]`;
 }
 const optional = (name: string, value: string | undefined): string =>

@@ -20,6 +20,26 @@ export const ACL_May = method('ACL.May', open, {
   }),
 });
 
+/** One way in which a token, task or policy can perform an action. */
+export const ACLAccess = struct('ACLAccess', {
+  /**
+   * `direct`, or for reading a variable also `task` (it can run or enter a task that may read it) and `node` (it can run
+   * unconfined processes on a node).
+   */
+  Via: str,
+  /** For an indirect way: the capabilities that open it, and their namespace. */
+  Capabilities: list(str),
+  Namespace: str,
+  /** The policy and block that grant it. The policy is '' for a management token, and for a task's own variables. */
+  Policy: str,
+  Block: str,
+});
+export interface ACLAccess extends Static<typeof ACLAccess> {}
+
+/** Whether there are only indirect ways to perform an action. */
+export const isIndirect = (ways: readonly ACLAccess[] | null): boolean =>
+  (ways?.[0]?.Via ?? 'direct') !== 'direct';
+
 const Holder = struct('ACLWhoToken', {
   AccessorID: str,
   Name: str,
@@ -28,6 +48,8 @@ const Holder = struct('ACLWhoToken', {
   ExpirationTime: ptr(time),
   /** The policy that allows the action. Empty for a management token. */
   Policy: str,
+  /** The direct way comes first. */
+  Access: list(ACLAccess),
 });
 /**
  * The answer to who may perform an action, such as submitting a job in a namespace: the ACL tokens, roles and policies
@@ -36,11 +58,17 @@ const Holder = struct('ACLWhoToken', {
 export const ACLWho = struct('ACLWho', {
   Needed: str,
   Tokens: list(Holder),
-  /** Whether there are more tokens than those listed. */
+  /** The tasks whose workload identity allows it. */
+  Tasks: list(
+    struct('ACLWhoTask', { Namespace: str, JobID: str, Group: str, Task: str, Access: list(ACLAccess) }),
+  ),
+  /** Whether there are more tokens or tasks than those listed. */
   More: bool,
   Roles: list(str),
+  /** Those of `Roles` that give only indirect access. */
+  IndirectRoles: list(str),
   /** Those that allow the action on their own. With Job set, only for the tasks of `namespace/job`. */
-  Policies: list(struct('ACLWhoPolicy', { Name: str, Block: str, Job: str })),
+  Policies: list(struct('ACLWhoPolicy', { Name: str, Block: str, Job: str, Access: list(ACLAccess) })),
 });
 /** The ACL tokens, roles and policies that permit a given action, such as submitting a job in a namespace. */
 export interface ACLWho extends Static<typeof ACLWho> {}

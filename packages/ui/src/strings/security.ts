@@ -154,8 +154,16 @@ export const whoCanStrings = {
   allowedBy: 'Allowed by',
   roles: 'Roles that allow it',
   policies: 'Policies that allow it',
-  more: 'More tokens are not shown.',
-  tasks: (job: string): string => `tasks of ${job}`,
+  more: 'The list is incomplete: more tokens or tasks have access',
+  job: 'Job',
+  task: 'Task',
+  identity: 'workload identity',
+  indirectly: (via: string, capabilities: readonly string[], namespace: string): string =>
+    `indirectly, through ${via === 'node' ? 'control of a node' : 'tasks'}: ${capabilities.join(', ')} in namespace ${namespace}`,
+  marked: (name: string, job: string, isIndirect: boolean): string => {
+    const notes = [job && `tasks of ${job}`, isIndirect && 'indirectly'].filter(Boolean);
+    return notes.length === 0 ? name : `${name} (${notes.join(', ')})`;
+  },
 } as const;
 
 /** UI strings of the list of signed-in browser sessions. */
@@ -304,6 +312,7 @@ export const variableStrings = {
     task: (job: string, task: string): string => `task ${task} of job ${job}`,
     all: 'all tasks of the namespace',
     policies: 'anyone whose policy allows it',
+    indirect: 'and anyone who can run or enter a task with access',
   },
   locked: 'locked',
   needsName: 'Every value needs a name.',

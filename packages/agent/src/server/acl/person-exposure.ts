@@ -11,12 +11,12 @@ import {
   type Cascade,
   deletionOf,
   isExposureComplete,
-  revealedNamespaces,
   type StateReader,
 } from '#state';
 import { describeAffected } from '../core/dependents.ts';
 import { publishesUnrecordedKey } from '../keyring/withdrawal.ts';
 import type { AclContext } from './context.ts';
+import { SecretAccess } from './secret-access.ts';
 
 /** Maximum number of secrets of one kind that an off-boarding names. It counts the rest. */
 const maxNamedSecrets = 1_000;
@@ -54,8 +54,11 @@ const collectedJobs = (state: StateReader, namespace: string): readonly string[]
 
 function secretsOf(
   state: StateReader,
-  acls: readonly Pick<Acl, 'allows'>[],
-  namespaces: ReadonlySet<string>,
+  access: SecretAccess,
+  {
+    acls,
+    namespaces,
+  }: { readonly acls: readonly Pick<Acl, 'allows'>[]; readonly namespaces: ReadonlySet<string> },
 ): string[] {
   const reached = [...state.list('allocs')].filter(({ Namespace }) => namespaces.has(Namespace));
   const stored = new Set(reached.map(({ Namespace, JobID }) => `${Namespace}/${JobID}`));
@@ -64,8 +67,8 @@ function secretsOf(
     .filter((job) => !stored.has(job));
   const variables = [...state.list('variables')].filter(
     ({ Namespace: namespace, Path: path }) =>
-      (namespaces.has(namespace) && `${path}/`.startsWith('nomad/jobs/')) ||
-      acls.some((acl) => acl.allows({ on: 'variable', namespace, path, capability: 'read' })),
+      acls.some((acl) => access.routes(acl, { namespace, path }).some(() => true)) ||
+      namespaces.values().some((former) => access.isOpenToTasks(former, { namespace, path })),
   );
   const jobs = (what: string, allocs: readonly Allocation[], has: (task: Task) => unknown) => {
     const names = allocs
@@ -114,7 +117,10 @@ export function exposureOfPerson(
     !hadFullAccess && record?.IsComplete !== false && !(hasTrace && publishesUnrecordedKey(state));
   const everything = [{ allows: () => true }];
   const hadAll = !isKnown || Access.includes('management');
-  const open = new Set([...Namespaces, ...revealedNamespaces(state, hadAll ? everything : live)]);
+  const access = new SecretAccess(state);
+  const former = Policies.map((policy) => aclOfPolicy(state, policy));
+  const hadNode = former.some((acl) => access.nodeControlOf(acl));
+  const open = access.reachedNamespaces(hadAll || hadNode ? everything : live, Namespaces);
   const withIdentities = new Set(
     state
       .list('allocs')
@@ -131,12 +137,13 @@ export function exposureOfPerson(
     Policies.some(
       (policy) => (state.get('aclPolicies', policy)?.ModifyIndex ?? Infinity) >= (record?.CreateIndex ?? 0),
     );
-  const acls = readsAll ? everything : [...live, ...Policies.map((policy) => aclOfPolicy(state, policy))];
+  const acls = readsAll ? everything : [...live, ...former];
   return {
     namespaces: [...new Set([...earlier, ...current])].sort(),
     isCurrent: current.length > 0,
     secrets:
-      (isKnown && !hasTrace && last?.Secrets) || secretsOf(state, acls, new Set([...open, ...earlier])),
+      (isKnown && !hasTrace && last?.Secrets) ||
+      secretsOf(state, access, { acls, namespaces: new Set([...open, ...earlier]) }),
     hasFormerTokens,
     missingHistory:
       hadFullAccess || (!hasTrace && last?.Secrets) ? '' : historyGap(state, name, { isKnown, hadAll }),

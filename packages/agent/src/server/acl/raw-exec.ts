@@ -19,7 +19,7 @@ import {
   disableRawExecCommand,
   type RawExecExposure,
 } from '#posture';
-import { aclRoleByName, isTokenExpired, rolesOf, type StateReader } from '#state';
+import { aclRoleByName, isTokenExpired, rolesOf, type StateReader, type TaskAccess } from '#state';
 import { AclCache } from '../authz/acl-cache.ts';
 import { versionsInUse } from '../core/versions-in-use.ts';
 
@@ -79,10 +79,22 @@ function runnableVersions(state: StateReader, job: Job): readonly Job[] {
   return [...versionsInUse(state, job), ...revivable];
 }
 
+const submitting = ['submit-job', 'register-job'] as const;
+
 const maySubmit = (acl: Acl, namespace: string): boolean =>
-  (['submit-job', 'register-job'] as const).some((capability) =>
-    acl.allows({ on: 'namespace', namespace, capability }),
+  submitting.some((capability) => acl.allows({ on: 'namespace', namespace, capability }));
+
+/** Returns the capabilities that each allow an unconfined raw_exec process on one of today's nodes. */
+export function nodeControllingAccess(state: StateReader): TaskAccess[] {
+  if (![...state.nodes()].some((node) => isDriverUsable('raw_exec', node))) return [];
+  const ofSubmitters = reachingNamespaces(state).flatMap(({ namespace }) =>
+    submitting.map((capability): TaskAccess => ({ on: 'namespace', namespace, capability })),
   );
+  const ofOperators = [...state.list('namespaces')]
+    .filter((namespace) => allowsDriver(namespace, 'raw_exec'))
+    .map(({ Name }): TaskAccess => ({ on: 'namespace', namespace: Name, capability: 'alloc-node-exec' }));
+  return [...ofSubmitters, ...ofOperators];
+}
 
 /** Returns the names of the ACL policies that an invitation grants, directly or through roles. */
 export function grantedPolicies(state: StateReader, { Policies, Roles }: ContextGrant): string[] {

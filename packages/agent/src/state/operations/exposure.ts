@@ -3,7 +3,7 @@
 // only if that adds something, so no request pays for it.
 
 import type { ACLPolicy, Allocation, Job, NamespaceCapability, TaskGroup } from '@serai/api';
-import { type Acl, compileAcl, denyAll, parsePolicy } from '#acl';
+import { type Acl, type Action, compileAcl, denyAll, parsePolicy } from '#acl';
 import { findTaskGroup } from '#model';
 import type { StateReader } from '../reader.ts';
 import type { Exposure, ExposureRow } from '../tables/exposure-rows.ts';
@@ -110,15 +110,24 @@ export function recordAllocExposure(tx: Tx, allocs: readonly Allocation[]): void
 }
 
 /** The capabilities with which a token gets at the credentials of a namespace's tasks. */
-const revealing: readonly NamespaceCapability[] = ['alloc-exec', 'alloc-node-exec', 'read-fs', 'submit-job'];
+const revealing: readonly NamespaceCapability[] = [
+  'submit-job',
+  'register-job',
+  'alloc-exec',
+  'alloc-node-exec',
+  'read-fs',
+];
 
-/** Returns the namespaces in which one of the ACLs gets at the credentials of tasks. */
-export const revealedNamespaces = (state: StateReader, acls: readonly Pick<Acl, 'allows'>[]): string[] =>
-  Array.from(state.list('namespaces'), ({ Name }) => Name).filter((namespace) =>
-    acls.some((acl) =>
-      revealing.some((capability) => acl.allows({ on: 'namespace', namespace, capability })),
-    ),
-  );
+/** A capability that gives access to the credentials of a namespace's tasks. */
+export type TaskAccess = Extract<Action, { readonly on: 'namespace' }>;
+
+/** Returns each capability with which an ACL gets at the credentials of tasks, in each namespace. */
+export const taskAccessOf = (state: StateReader, acl: Pick<Acl, 'allows'>): TaskAccess[] =>
+  [...state.list('namespaces')]
+    .flatMap(({ Name: namespace }) =>
+      revealing.map((capability): TaskAccess => ({ on: 'namespace', namespace, capability })),
+    )
+    .filter((action) => acl.allows(action));
 
 const compiled = new WeakMap<ACLPolicy, Acl>();
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The "Who can?" tab of the access control page.
 
-import { type ACLWho, routes } from '@serai/api';
+import { type ACLAccess, type ACLWho, isIndirect, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { ProblemNotice, setQuery, to } from '../../app/index.ts';
@@ -10,6 +10,7 @@ import {
   EmptyState,
   Field,
   Loading,
+  Notice,
   parseTimestamp,
   Section,
   Table,
@@ -51,6 +52,7 @@ export function WhoCan({ query }: { readonly query: URLSearchParams }): JSX.Elem
 function Found({ who }: { readonly who: ACLWho }): JSX.Element {
   return (
     <Section title={who.Needed}>
+      {who.More && <Notice tone="warn" title={strings.more} />}
       <Table
         label={who.Needed}
         rows={who.Tokens ?? []}
@@ -64,14 +66,7 @@ function Found({ who }: { readonly who: ACLWho }): JSX.Element {
           {
             key: 'by',
             title: strings.allowedBy,
-            cell: ({ Policy, Type }) =>
-              Policy === '' ? (
-                <span class="tag strong">{Type}</span>
-              ) : (
-                <a class="tag" href={to(`access-control/policies/${encodeURIComponent(Policy)}`)}>
-                  {Policy}
-                </a>
-              ),
+            cell: ({ Access, Type }) => <Ways ways={Access} withoutPolicy={Type} />,
           },
           {
             key: 'ends',
@@ -82,15 +77,66 @@ function Found({ who }: { readonly who: ACLWho }): JSX.Element {
         ]}
         empty={<EmptyState title={strings.nobody} />}
       />
-      {who.More && <p class="muted">{strings.more}</p>}
-      <Names title={strings.roles} names={who.Roles ?? []} />
+      {Boolean(who.Tasks?.length) && <Tasks who={who} />}
+      <Names
+        title={strings.roles}
+        names={(who.Roles ?? []).map((name) =>
+          strings.marked(name, '', who.IndirectRoles?.includes(name) === true),
+        )}
+      />
       <Names
         title={strings.policies}
-        names={(who.Policies ?? []).map(({ Name, Job }) =>
-          Job === '' ? Name : `${Name} (${strings.tasks(Job)})`,
+        names={(who.Policies ?? []).map(({ Name, Job, Access }) =>
+          strings.marked(Name, Job, isIndirect(Access)),
         )}
       />
     </Section>
+  );
+}
+
+function Tasks({ who }: { readonly who: ACLWho }): JSX.Element {
+  return (
+    <Table
+      label={strings.task}
+      rows={who.Tasks ?? []}
+      keyOf={({ Namespace, JobID, Group, Task }) => JSON.stringify([Namespace, JobID, Group, Task])}
+      namespaceOf={({ Namespace }) => Namespace}
+      columns={[
+        { key: 'job', title: strings.job, cell: ({ JobID }) => <b>{JobID}</b> },
+        { key: 'task', title: strings.task, cell: ({ Group, Task }) => `${Group}/${Task}` },
+        {
+          key: 'by',
+          title: strings.allowedBy,
+          cell: ({ Access }) => <Ways ways={Access} withoutPolicy={strings.identity} />,
+        },
+      ]}
+    />
+  );
+}
+
+/** The ways in which a token or task gets access. `withoutPolicy` names what gives it without a policy. */
+function Ways({
+  ways,
+  withoutPolicy,
+}: {
+  readonly ways: readonly ACLAccess[] | null;
+  readonly withoutPolicy: string;
+}): JSX.Element {
+  return (
+    <>
+      {ways?.map(({ Via, Capabilities, Namespace, Policy }) => (
+        <div key={`${Via} ${Namespace} ${Policy}`}>
+          {Policy === '' ? (
+            <span class="tag strong">{withoutPolicy}</span>
+          ) : (
+            <a class="tag" href={to(`access-control/policies/${encodeURIComponent(Policy)}`)}>
+              {Policy}
+            </a>
+          )}
+          {Via !== 'direct' && ` ${strings.indirectly(Via, Capabilities ?? [], Namespace)}`}
+        </div>
+      ))}
+    </>
   );
 }
 

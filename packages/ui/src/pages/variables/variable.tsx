@@ -103,7 +103,7 @@ function Variable({ id }: { readonly id: VariableId }): JSX.Element {
           </>
         }
       >
-        {strings.readBy} {readersOf(path)}
+        {strings.readBy} {readersOf(path)}, {strings.readers.indirect}
       </PageHeader>
       {draft.value ? (
         <EditVariable form={draft.value} draft={draft} onSaved={setShown} />

@@ -4,7 +4,7 @@
 import type { StateReader } from '../../reader.ts';
 import type { AclTokenRow } from '../../tables/acl-rows.ts';
 import type { Tx } from '../../tx.ts';
-import { aclOfPolicy, recordExposure, revealedNamespaces } from '../exposure.ts';
+import { aclOfPolicy, recordExposure, taskAccessOf } from '../exposure.ts';
 
 const policiesOfRoles = (state: StateReader, { Roles }: AclTokenRow): string[] =>
   (Roles ?? []).flatMap(({ ID }) => state.get('aclRoles', ID)?.Policies?.map(({ Name }) => Name) ?? []);
@@ -19,10 +19,8 @@ export function recordTokenExposure(tx: Tx, token: AclTokenRow, state: StateRead
   const issuers = (token.Issuers ?? []).flatMap((issuer) => /^user:(.*)/s.exec(issuer)?.[1] ?? []);
   const ofRoles = policiesOfRoles(state, token);
   const Policies = [...(token.Policies ?? []), ...ofRoles].filter((name) => state.get('aclPolicies', name));
-  const Namespaces = revealedNamespaces(
-    state,
-    Policies.map((name) => aclOfPolicy(state, name)),
-  );
+  const reached = Policies.flatMap((name) => taskAccessOf(state, aclOfPolicy(state, name)));
+  const Namespaces = [...new Set(reached.map(({ namespace }) => namespace))];
   const Access = token.Type === 'management' ? (['management'] as const) : [];
   for (const name of [...usersOf(token), ...issuers])
     recordExposure(tx, `user/${name}`, { Policies, Namespaces, Access });

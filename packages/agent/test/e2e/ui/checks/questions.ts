@@ -73,6 +73,11 @@ const questions: readonly Question[] = [
     steps: ['Access', 'Who can?', write('Who can do this?', 'node.drain'), 'Check'],
     answer: 'Bootstrap Token',
   },
+  {
+    asked: 'Who can read this secret?',
+    steps: ['Access', 'Who can?', write('Who can do this?', 'read on variable nomad/jobs'), 'Check'],
+    answer: 'workload identity',
+  },
   { asked: 'What runs out soon?', steps: ['Security'], answer: 'Expiring soon' },
   {
     asked: 'Who opened a shell or read a secret in production?',

@@ -554,3 +554,12 @@ test("the note on a server's disk says what that server keeps there", () => {
   assert.match(first, /^agents a, b: .*a management token.*opens all variables/);
   assert.match(second, /^agent c: .*KV values and .*stay encrypted/);
 });
+
+test('a mandatory Sentinel policy counts only if its namespace exists', () => {
+  const finds = (scope: string): boolean =>
+    found({
+      namespaces: [make(Namespace, { Name: 'prod' })],
+      sentinelPolicies: [make(SentinelPolicy, { EnforcementLevel: 'hard-mandatory', Namespace: scope })],
+    }).includes('job-rules');
+  assert.deepEqual(['', 'prod', 'prdo'].map(finds), [false, false, true]);
+});

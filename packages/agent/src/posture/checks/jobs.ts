@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Security checks of jobs and of the separation between teams.
 
-import { isNamedLikeSecret, plainSecret, type Task } from '@serai/api';
+import { isNamedLikeSecret, type Namespace, plainSecret, type SentinelPolicy, type Task } from '@serai/api';
 import { namesRuntimeSocket } from '#base';
 import { driverOption, type SecurityCheck, stopJobCommand, type TaskInJob, taskCheck } from '../check.ts';
 
@@ -36,6 +36,12 @@ function secretIn({ Env, Config, Artifacts }: Task): string | undefined {
 
 const hasPrivilegedCommand = ({ PostStart, PreStop, LaterPreStops }: Task): boolean =>
   [PostStart, PreStop, LaterPreStops].flat().some((command) => command?.Privileged);
+
+/** Whether a Sentinel policy is mandatory, and applies to a namespace that exists. */
+const canReject = (
+  { EnforcementLevel, Namespace: scope }: SentinelPolicy,
+  all: readonly Namespace[],
+): boolean => EnforcementLevel !== 'advisory' && (!scope || all.some(({ Name }) => Name === scope));
 
 const builtin = (name: string): string => `serai sentinel apply -level hard-mandatory -builtin ${name}`;
 const hostNamespaces = (placed: TaskInJob): string[] =>
@@ -156,8 +162,8 @@ export const jobChecks: readonly SecurityCheck[] = [
     severity: 'low',
     title: 'Jobs are confined, or checked by Sentinel policies',
     why: 'anyone who can submit a job decides what it may do',
-    find: ({ sentinelPolicies, region, confinesTenants }) =>
-      confinesTenants || sentinelPolicies.some(({ EnforcementLevel }) => EnforcementLevel !== 'advisory')
+    find: ({ sentinelPolicies, namespaces, region, confinesTenants }) =>
+      confinesTenants || sentinelPolicies.some((policy) => canReject(policy, namespaces))
         ? []
         : [
             {

@@ -81,6 +81,7 @@ const http = new HttpServer(
       local,
       isServer: true,
       admit: () => {},
+      httpAddresses: () => [],
       defaultToken: () => '',
       authorizer: async () => allowAll,
       setToken: async () => {},

@@ -119,10 +119,10 @@ export async function startCatalogAgent(
     log: hub.logger('dns'),
     onMissing: deniedLookupWarning(() => known.of(tokens.get('default')), { clock, log: hub.logger('dns') }),
   };
-  let dnsOptions = catalog.dns;
+  let current = catalog;
   const dns = new MovableListener(
-    dnsOptions.listeners,
-    (listeners) => new DnsServer({ ...dnsOptions, listeners }, dnsDependencies),
+    current.dns.listeners,
+    (listeners) => new DnsServer({ ...current.dns, listeners }, dnsDependencies),
   );
   await lifecycle.start('dns', dns);
   const offer = async (
@@ -140,11 +140,12 @@ export async function startCatalogAgent(
   return {
     local,
     isServer: options.server !== null,
+    httpAddresses: () => current.http.map(({ host, port }) => `tcp://${joinHostPort(host, port)}`),
     admit: httpAccess(catalog.access),
     configure: async (next) => {
       dns.server.configure(next.dns);
       resolvers?.configure(next);
-      dnsOptions = next.dns;
+      current = next;
       await dns.moveTo(next.dns.listeners);
       tokens.configure(next.tokens);
       await offer(next.offers);

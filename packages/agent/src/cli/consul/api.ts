@@ -182,7 +182,7 @@ function unreachable(error: unknown): Error {
   if (code !== 'unavailable') return error as Error;
   const nobody = context['code'] === 'ECONNREFUSED' || context['code'] === 'ENOENT';
   const hint = nobody
-    ? '\nIs an agent with catalog { enabled = true } running there? Set -http-addr or CONSUL_HTTP_ADDR to use another address.'
+    ? '\nIs an agent with catalog { enabled = true } running there? Unless catalog.addresses is set, it listens only on 127.0.0.1: on its machine, omit -http-addr and CONSUL_HTTP_ADDR.'
     : '';
   return new AppError('unavailable', message + hint, { cause: error });
 }

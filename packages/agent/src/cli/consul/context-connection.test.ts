@@ -13,16 +13,18 @@ import { FakeTerminal, TestCa } from '#testing';
 import { writeContext } from '../context/saved-context.ts';
 import { readBytes, readInput } from '../input.ts';
 import { dispatch } from '../run.ts';
+import { connectWithContext } from './context-connection.ts';
 
 const ca = await TestCa.create();
 
 /** Starts a fake agent that records the token of each API request. Without an issuer it speaks plain HTTP. */
-async function agent(t: TestContext, issuer?: TestCa) {
+async function agent(t: TestContext, issuer?: TestCa, HTTPAddrs: readonly string[] = []) {
   const tokens: unknown[] = [];
   const respond: RequestListener = (request, response) => {
     const token = request.headers['x-consul-token'];
     if (request.url !== '/' || token !== undefined) tokens.push(token);
-    response.setHeader('connection', 'close').end('["dc1"]');
+    const body = request.url === '/v1/agent/self' ? { DebugConfig: { HTTPAddrs } } : ['dc1'];
+    response.setHeader('connection', 'close').end(JSON.stringify(body));
   };
   const own = await issuer?.issue();
   const server = own
@@ -33,8 +35,8 @@ async function agent(t: TestContext, issuer?: TestCa) {
   return { tokens, url: `${own ? 'https' : 'http'}://127.0.0.1:${(server.address() as AddressInfo).port}` };
 }
 
-/** Saves a context, and returns a function that runs a `consul` command with it and returns the exit code. */
-async function operator(t: TestContext, address = 'https://127.0.0.1:4646') {
+/** Saves a context, and returns its directory. */
+async function savedContext(t: TestContext, address = 'https://127.0.0.1:4646'): Promise<string> {
   const directory = mkdtempSync(join(tmpdir(), 'serai-consul-context-'));
   t.after(() => rmSync(directory, { recursive: true, force: true }));
   const cli = await ca.issue({ role: 'cli' });
@@ -53,6 +55,12 @@ async function operator(t: TestContext, address = 'https://127.0.0.1:4646') {
     },
     { ca: ca.issuer.certificatePem, certificate: cli.certificatePem, key: new Secret(cli.keyPem) },
   );
+  return directory;
+}
+
+/** Saves a context, and returns a function that runs a `consul` command with it and returns the exit code. */
+async function operator(t: TestContext, address?: string) {
+  const directory = await savedContext(t, address);
   return (url: string, env: Readonly<Record<string, string>> = {}) =>
     dispatch(['consul', 'catalog', 'datacenters', `-http-addr=${url}`], {
       ui: new FakeTerminal(),
@@ -101,4 +109,18 @@ test("NOMAD_TOKEN replaces the context's token, and is sent only to the context'
   await run(own.url, { NOMAD_TOKEN: 'reader' });
   await run(plain.url, { NOMAD_TOKEN: 'reader' });
   assert.deepEqual([own.tokens, plain.tokens], [['reader'], [undefined]]);
+});
+
+test("the local agent's plain port stands for its HTTPS port, but another listener's does not", async (t) => {
+  const env = { SERAI_CONTEXT: await savedContext(t) };
+  const context = { env, ui: new FakeTerminal(), clock: systemClock, signal: new AbortController().signal };
+  const plain = await agent(t);
+  const portOf = ({ url }: { readonly url: string }): number => Number(new URL(url).port);
+  const tokenWith = async (secure: { readonly url: string }): Promise<string | undefined> =>
+    (await connectWithContext(context, plain.url, { http: portOf(plain), https: portOf(secure) }))?.token;
+  const addresses = [plain.url.replace('http:', 'tcp:')];
+  assert.equal(await tokenWith(await agent(t, ca, addresses)), 'operator');
+  assert.equal(await tokenWith(await agent(t, ca, ['tcp://127.0.0.1:1'])), undefined);
+  assert.equal(await tokenWith(await agent(t, await TestCa.create(), addresses)), undefined);
+  assert.deepEqual(plain.tokens, []);
 });

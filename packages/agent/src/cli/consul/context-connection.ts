@@ -2,14 +2,14 @@
 // Connects `consul` commands through the context that "serai up" saved. Its token goes only to the catalog's HTTPS port,
 // after the agent has shown a certificate of the context's cluster: anything may listen on the plain HTTP port.
 
-import type { ApiTransport } from '@serai/api';
+import { type ApiTransport, decode, list, str, struct } from '@serai/api';
 import type { CommandContext } from '../command.ts';
 import { nodeTransport } from '../connection/api.ts';
-import { isSameLocalEndpoint } from '../connection/local-endpoint.ts';
+import { isLocalUrl, isSameLocalEndpoint } from '../connection/local-endpoint.ts';
 import { readContextIfValid, type SavedContext } from '../context/saved-context.ts';
 
-/** The catalog's default HTTPS port on this machine. */
-const localHttpsAddress = 'https://127.0.0.1:8501';
+/** The catalog's default ports. */
+const defaultPorts = { http: 8500, https: 8501 };
 /** Timeout in milliseconds for verifying the agent of the saved context. After it, the context is not used. */
 const verifyTimeoutMs = 10_000;
 
@@ -22,12 +22,20 @@ export interface ConsulConnection {
 /**
  * Connects a `consul` command with the certificate and token that `serai up` saved for the CLI, or with
  * NOMAD_TOKEN instead of that token, as other commands do. Returns undefined if none were saved, or if a different agent responds at the address.
- * @param address the URL that the user set, or undefined for this machine's Consul-compatible API
+ * @param given the URL that the user set, or undefined for this machine's Consul-compatible API. The local agent's plain
+ * HTTP port stands for its HTTPS port.
  */
 export async function connectWithContext(
   context: Pick<CommandContext, 'env' | 'clock' | 'ui' | 'signal'>,
-  address: string = localHttpsAddress,
+  given?: string,
+  ports = defaultPorts,
 ): Promise<ConsulConnection | undefined> {
+  if (given?.startsWith('http://') && isLocalUrl(given) && new URL(given).port === String(ports.http)) {
+    const secure = await connectWithContext(context, undefined, ports);
+    return secure && (await listensAt(secure, new URL(given), context.signal)) ? secure : undefined;
+  }
+  const localHttpsAddress = `https://127.0.0.1:${ports.https}`;
+  const address = given ?? localHttpsAddress;
   const saved = address.startsWith('https://') ? readContextIfValid(context.env) : undefined;
   if (!saved?.token || (address !== localHttpsAddress && !isHostOf(saved, address))) return undefined;
   // This machine's agent may be a client. Its root user can read the context anyway, unlike that of another machine.
@@ -37,6 +45,19 @@ export async function connectWithContext(
     if (send) return { send, token: context.env['NOMAD_TOKEN'] || saved.token.reveal() };
   }
   return undefined;
+}
+
+const AgentSelf = struct('AgentSelf', { DebugConfig: struct('DebugConfig', { HTTPAddrs: list(str) }) });
+
+/** Whether a verified agent is the one behind a plain HTTP address, which may also be an external Consul's. */
+async function listensAt({ send, token }: ConsulConnection, url: URL, signal: AbortSignal): Promise<boolean> {
+  const headers = { 'x-consul-token': token };
+  const response = await send({ method: 'GET', path: '/v1/agent/self', headers, signal });
+  const body = await response.text();
+  if (response.status !== 200) return false;
+  const { HTTPAddrs } = decode(AgentSelf, JSON.parse(body)).DebugConfig;
+  const hosts = [url.hostname.replace(/^localhost$/, '127.0.0.1'), '0.0.0.0', '[::]'];
+  return hosts.some((host) => HTTPAddrs?.includes(`tcp://${host}:${url.port}`));
 }
 
 /** Returns a transport to the agent at `address` if it shows a certificate of the context's cluster with this name. */

@@ -10,6 +10,8 @@ export interface CatalogAgent {
   readonly local: LocalCatalog;
   /** Whether this agent is also a server. */
   readonly isServer: boolean;
+  /** Returns where its plain HTTP API listens, as Consul reports it: `tcp://127.0.0.1:8500`. */
+  readonly httpAddresses: () => readonly string[];
   /** Applies `http_config`. @throws AppError `denied` for a blocked request, regardless of its token */
   readonly admit: (asked: HttpAccessRequest) => void;
   /**

@@ -195,8 +195,8 @@ export const bootstrap = consulCommand({
 Creates the catalog's first management token. This works once. To choose the secret, a UUID, name a file that contains it, or -
 for standard input.
 
-If the region has ACLs enabled, as after "serai up", this requires a management token of the region in CONSUL_HTTP_TOKEN. That
-token already manages the catalog, so a bootstrap is optional there.
+If the region has ACLs enabled, as after "serai up", this requires a management token of the region: the saved
+context's, or one in CONSUL_HTTP_TOKEN. That token already manages the catalog, so a bootstrap is optional there.
 
 If the token is lost, the bootstrap error names a reset index. Write it to catalog/acl-bootstrap-reset in the leader's data
 directory, and bootstrap again.`,

@@ -30,7 +30,7 @@ async function mayRead(call: Call, needed: 'read' | 'write' = 'read'): Promise<v
 
 async function self(call: Call): Promise<Outcome> {
   await mayRead(call);
-  const { local, isServer } = agentOf(call);
+  const { local, isServer, httpAddresses } = agentOf(call);
   const { node, datacenter, nodeId, address } = local.options;
   const { stats, member } = call.services.agent.self();
   const kinds = local.checks().map(({ Type }) => Type);
@@ -51,6 +51,7 @@ async function self(call: Call): Promise<Outcome> {
       ServerMode: isServer,
       Version: consulVersion,
       BindAddr: address,
+      HTTPAddrs: httpAddresses(),
       ConnectEnabled: false,
       SerfAdvertiseAddrLAN: gossip,
       GRPCPort: -1,

@@ -4,24 +4,17 @@
 import { routes } from '@serai/api';
 import type { ComponentType, JSX } from 'preact';
 import { useEffect, useErrorBoundary, useMemo, useState } from 'preact/hooks';
-import { Button, Dialog, EmptyState, LinkButton, Loading, Notice } from '../design/index.ts';
+import { Button, CopyButton, Dialog, EmptyState, LinkButton, Loading, Notice } from '../design/index.ts';
 import { LiveCache, LiveContext } from '../live/index.ts';
 import { signInStrings, frameStrings as strings } from '../strings/frame.ts';
 import { FrameContext, useTitle } from './context.ts';
-import { discardDrafts, hasDrafts } from './drafts.ts';
+import { discardDrafts, draftDocuments, hasDrafts } from './drafts.ts';
 import { AppFrame } from './frame.tsx';
 import { currentLocation, region, to, useLocation } from './location.ts';
 import type { PageEntry, PageProps } from './page.ts';
 import { ProblemNotice } from './problem.tsx';
 import { findPage, type RouteMatch } from './router.ts';
-import {
-  type CurrentUser,
-  client,
-  fetchCurrentUser,
-  hasSessionEnded,
-  onSessionExpired,
-  signOut,
-} from './session/session.ts';
+import { type CurrentUser, client, fetchCurrentUser, onSessionExpired, signOut } from './session/session.ts';
 import { SignInForm, SignInPage } from './session/sign-in.tsx';
 import { type InitialSession, loadInitialSession } from './session/start.ts';
 
@@ -51,6 +44,11 @@ export function App({
   readonly entry: InitialSession;
 }): JSX.Element {
   const [{ user, reason }, setUser] = useSession(entry);
+  const [hasEnded, setHasEnded] = useState(false);
+  useEffect(
+    () => (user?.kind === 'user' ? onSessionExpired(() => setHasEnded(true)) : undefined),
+    [user?.kind],
+  );
   const leave = async (): Promise<void> => {
     await signOut().catch(() => {});
     discardDrafts();
@@ -58,10 +56,13 @@ export function App({
   };
   const changeUser = (next: CurrentUser): void => {
     // Drafts belong to the token that typed them and may hold values that only it can read. Token names are not unique.
-    if (user?.kind === 'user') discardDrafts();
+    if (user?.kind === 'user' && next.id !== user.id) discardDrafts();
     setUser(next);
+    setHasEnded(false);
   };
   if (!user) return <SignInPage onDone={setUser} reason={reason} />;
+  // Removing the page also removes the secrets that it shows, and ends its requests.
+  if (hasEnded) return <SessionEndedPage onDone={changeUser} />;
   return (
     <SignedInApp
       key={`${user.kind} ${user.id}`}
@@ -87,7 +88,6 @@ function SignedInApp(props: {
     [user.id],
   );
   useEffect(() => live.start(), [live]);
-  useEffect(() => (user.kind === 'user' ? onSessionExpired(() => setAsking(true)) : undefined), [user.kind]);
   const match = useMemo(() => findPage(pages, path), [pages, path]);
   return (
     <LiveContext.Provider value={live}>
@@ -107,7 +107,6 @@ function SignedInApp(props: {
         </AppFrame>
         {asking && (
           <SignInDialog
-            hasExpired={hasSessionEnded()}
             onClose={() => setAsking(false)}
             onDone={(found) => {
               setAsking(false);
@@ -121,16 +120,10 @@ function SignedInApp(props: {
   );
 }
 
-/** The sign-in form over the current page. It also picks up a sign-in in another tab. */
-function SignInDialog({
-  hasExpired,
-  onClose,
-  onDone,
-}: {
-  readonly hasExpired: boolean;
-  readonly onClose: () => void;
-  readonly onDone: (user: CurrentUser) => void;
-}): JSX.Element {
+type OnSignIn = (user: CurrentUser) => void;
+
+/** Picks up a sign-in in another tab when this one gets the focus. */
+function useSignInElsewhere(onDone: OnSignIn): void {
   useEffect(() => {
     const look = (): void => {
       fetchCurrentUser().then(
@@ -141,15 +134,36 @@ function SignInDialog({
     addEventListener('focus', look);
     return () => removeEventListener('focus', look);
   }, [onDone]);
+}
+
+/** The sign-in form over the current page. */
+function SignInDialog({
+  onClose,
+  onDone,
+}: {
+  readonly onClose: () => void;
+  readonly onDone: OnSignIn;
+}): JSX.Element {
+  useSignInElsewhere(onDone);
   return (
     <Dialog title={strings.signIn} onClose={onClose}>
-      {hasExpired && hasDrafts() && (
-        <Notice tone="warn" title={signInStrings.unsaved}>
+      <SignInForm onDone={onDone} />
+    </Dialog>
+  );
+}
+
+function SessionEndedPage({ onDone }: { readonly onDone: OnSignIn }): JSX.Element {
+  useSignInElsewhere(onDone);
+  const documents = draftDocuments();
+  const copy = documents !== '' && <CopyButton text={documents} label={signInStrings.copyUnsaved} />;
+  return (
+    <SignInPage onDone={onDone} reason={signInStrings.expired}>
+      {hasDrafts() && (
+        <Notice tone="warn" title={signInStrings.unsaved} actions={copy}>
           {signInStrings.unsavedHint}
         </Notice>
       )}
-      <SignInForm reason={hasExpired ? signInStrings.expired : undefined} onDone={onDone} />
-    </Dialog>
+    </SignInPage>
   );
 }
 

@@ -14,7 +14,7 @@ import { Navigation } from './navigation.tsx';
 import type { PageEntry } from './page.ts';
 import { usePermissions } from './permissions.ts';
 import { SearchPalette } from './search/palette.tsx';
-import { type CurrentUser, hasSessionEnded } from './session/session.ts';
+import type { CurrentUser } from './session/session.ts';
 import { SettingsDialog } from './settings.tsx';
 import { ShortcutsDialog } from './shortcuts-dialog.tsx';
 
@@ -164,7 +164,7 @@ function Person(props: FrameProps & { readonly onSettings: () => void }): JSX.El
           {strings.signOut}
         </button>
       )}
-      {(user.kind === 'nobody' || hasSessionEnded()) && (
+      {user.kind === 'nobody' && (
         <button type="button" class="text-button" onClick={onSignIn}>
           {strings.signIn}
         </button>

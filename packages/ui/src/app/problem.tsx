@@ -6,7 +6,6 @@ import type { JSX } from 'preact';
 import { Button, EmptyState, Notice } from '../design/index.ts';
 import { designStrings } from '../strings/design.ts';
 import { problemStrings as strings } from '../strings/problems.ts';
-import { hasSessionEnded } from './session/session.ts';
 
 /** The title and hint with which the web UI describes a failed API request. */
 export interface Problem {
@@ -31,8 +30,6 @@ export function describeProblem(error: unknown): Problem {
   switch (error.status) {
     case 401:
     case 403: {
-      if (hasSessionEnded())
-        return { title: strings.sessionEnded, hint: strings.sessionEndedHint, detail: '' };
       const id = error.requestId;
       return {
         title: strings.denied,

@@ -72,15 +72,14 @@ export class LiveCache {
     return this.#state;
   }
 
-  start(): void {
-    this.#feed.start();
-  }
-
-  /** Drops all cached responses and reconnects, for when the user changes. */
-  restart(): void {
-    for (const { reader } of this.#kept.values()) reader.end();
-    this.#kept.clear();
-    this.#feed.restart();
+  /** Connects to the event stream. Returns the function that disconnects, and drops all cached responses. */
+  start(): () => void {
+    const disconnect = this.#feed.start();
+    return () => {
+      disconnect();
+      for (const { reader } of this.#kept.values()) reader.end();
+      this.#kept.clear();
+    };
   }
 
   /** Refetches all active queries, so that the result of a write shows immediately. */

@@ -55,13 +55,18 @@ export class EventFeed {
     this.#parts = parts;
   }
 
-  /** Connects, and from then on disconnects while the tab is hidden. */
-  start(): void {
-    document.addEventListener('visibilitychange', () => (document.hidden ? this.#stop() : this.restart()));
-    if (!document.hidden) this.restart();
+  /** Connects, and from then on disconnects while the tab is hidden. Returns the function that disconnects for good. */
+  start(): () => void {
+    const follow = (): void => (document.hidden ? this.#stop() : this.#restart());
+    document.addEventListener('visibilitychange', follow);
+    if (!document.hidden) this.#restart();
+    return () => {
+      document.removeEventListener('visibilitychange', follow);
+      this.#end();
+    };
   }
 
-  restart(): void {
+  #restart(): void {
     this.#end();
     const abort = new AbortController();
     this.#abort = abort;

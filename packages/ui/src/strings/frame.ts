@@ -83,8 +83,8 @@ export const signInStrings = {
   invalidSecret: 'This secret ID is invalid, or the token has expired.',
   expired: 'Your session has ended. Sign in again to continue.',
   unsaved: 'You have unsaved changes',
-  unsavedHint:
-    'Signing in with another token or with single sign-on discards them. To keep a copy, close this dialog first.',
+  unsavedHint: 'Signing in with another token or with single sign-on discards them.',
+  copyUnsaved: 'Copy the unsaved job files and policies',
   linkUsed: 'This link has expired or was already used. Links from “serai ui -authenticate” work once.',
   providerFailed: (provider: string, why: string): string => `Sign-in with ${provider} failed: ${why}`,
   notStartedHere: 'The sign-in was not started in this tab. Start it again here.',

@@ -12,8 +12,6 @@ export const problemStrings = {
   deniedHint: 'Your token lacks a required permission.',
   deniedExplain: (id: string): string =>
     `Your token lacks a required permission. An operator can see which one: serai acl explain ${id}`,
-  sessionEnded: 'You are signed out',
-  sessionEndedHint: 'Your session or token has expired or was revoked. Sign in again.',
   notFound: 'Not found',
   notFoundHint: 'It may have been deleted, or it is in a namespace that you can’t read.',
   rateLimited: 'Too many requests',

@@ -21,10 +21,11 @@ export interface CurrentUser {
 const nobody: CurrentUser = { kind: 'nobody', name: '', id: '', management: false, expiresAt: undefined };
 const denials = new EventTarget();
 
-let hasEnded = false;
+/** The channel on which a tab tells the others that it has signed out. */
+const signOutChannel = 'serai.sign-out';
 
 /** Whether this tab's session has ended, and no sign-in has replaced it yet. */
-export const hasSessionEnded = (): boolean => hasEnded;
+let hasEnded = false;
 
 const transport = fetchTransport(apiRoot, (status) => {
   if (status === 401 || status === 403) denials.dispatchEvent(new Event('refused'));
@@ -89,6 +90,10 @@ export async function signIn(secret: string): Promise<CurrentUser> {
 /** Ends the current browser session. */
 export async function signOut(): Promise<void> {
   await sessionClient().value(routes.sessions.leave, {});
+  // Other tabs may be hidden, or go on with anonymous access, and so get no denial.
+  const channel = new BroadcastChannel(signOutChannel);
+  channel.postMessage('');
+  channel.close();
 }
 
 /** Calls `ended` when the session expires, but not for a mere permission error. Returns a function that stops watching. */
@@ -100,8 +105,7 @@ export function onSessionExpired(ended: () => void): () => void {
     if (isAsking) return;
     isAsking = true;
     try {
-      // A response can predate a denial that arrives meanwhile. The end is reported once, so that polling doesn't
-      // reopen a sign-in dialog that the user closed.
+      // A response can predate a denial that arrives meanwhile. The end is reported once.
       while (hasNewDenial && !hasEnded) {
         hasNewDenial = false;
         hasEnded = (await fetchCurrentUser()).kind === 'nobody';
@@ -115,7 +119,12 @@ export function onSessionExpired(ended: () => void): () => void {
   };
   const onDenial = (): void => void look();
   denials.addEventListener('refused', onDenial);
-  return () => denials.removeEventListener('refused', onDenial);
+  const channel = new BroadcastChannel(signOutChannel);
+  channel.onmessage = onDenial;
+  return () => {
+    denials.removeEventListener('refused', onDenial);
+    channel.close();
+  };
 }
 
 /**

@@ -2,7 +2,7 @@
 // The sign-in form: a CLI command, OIDC providers, or a token's secret ID.
 
 import { type ACLAuthMethodStub, ApiError, routes } from '@serai/api';
-import type { JSX } from 'preact';
+import type { ComponentChildren, JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { Button, CopyButton, Field, Notice } from '../../design/index.ts';
 import { frameStrings, signInStrings as strings } from '../../strings/frame.ts';
@@ -98,14 +98,18 @@ function Providers(): JSX.Element | null {
   );
 }
 
-/** Full-page sign-in form, shown when anonymous users can't read anything. */
-export function SignInPage(props: SignInProps): JSX.Element {
+/** Full-page sign-in form, shown when a session has ended, or anonymous users can't read anything. */
+export function SignInPage({
+  children,
+  ...props
+}: SignInProps & { readonly children?: ComponentChildren }): JSX.Element {
   useTitle(frameStrings.signIn);
   return (
     <main class="sign-in-page">
       <div class="card">
         <h1>{strings.title}</h1>
         <EnvironmentLabel />
+        {children}
         <SignInForm {...props} />
       </div>
     </main>

@@ -42,7 +42,7 @@ export function Page({ params: { name } }: PageProps): JSX.Element {
 
 function PolicyForm({ stored }: { readonly stored: SentinelPolicy }): JSX.Element {
   const isNew = stored === blank;
-  const draft = useDraft<SentinelPolicy>(`sentinel ${stored.Name}`);
+  const draft = useDraft<SentinelPolicy>(`sentinel ${stored.Name}`, ({ Policy }) => Policy ?? '');
   const policy = draft.value ?? stored;
   const name = policy.Name.trim();
   const edit = (changes: Partial<SentinelPolicy>): void => draft.set({ ...policy, ...changes });

@@ -8,6 +8,7 @@ import { client, startProvider } from '../../../integration/acl/oidc-provider.ts
 import { put } from '../access.ts';
 import { assertAccessible, open, signedInContext, type UiCheck } from '../fixture.ts';
 import { jobs, submit } from '../sample-jobs.ts';
+import { api } from './tenants.ts';
 
 /** Maximum compressed size of the first page's scripts, in bytes. */
 const maxScriptBytes = 150_000;
@@ -43,6 +44,42 @@ export const frameChecks: readonly UiCheck[] = [
       await page.getByRole('link', { name: 'Overview' }).waitFor();
       assert.ok(!page.url().includes('ott'));
       await context.close();
+    },
+  },
+  {
+    name: 'a tab whose session has ended shows no secret and sends no more requests',
+    run: async (stage) => {
+      const { agent, admin } = stage;
+      await agent.ok('var put -force ended password=hunter2', { env: { NOMAD_TOKEN: admin } });
+      for (const end of ['deleted token', 'sign-out in another tab']) {
+        const body = { Name: end, Type: 'management' };
+        const token = await put<Record<string, string>>(api(stage, 'acl/token'), body, admin);
+        const context = await signedInContext(stage, token['SecretID'] ?? '');
+        const page = await context.newPage();
+        await page.clock.install();
+        await page.goto('/ui/variables/var/ended@default');
+        await page.getByRole('button', { name: 'Show values' }).click();
+        await page.getByText('hunter2').waitFor();
+        if (end === 'deleted token')
+          await agent.ok(`acl token delete ${token['AccessorID']}`, { env: { NOMAD_TOKEN: admin } });
+        else {
+          const other = await context.newPage();
+          await other.goto('/ui/jobs');
+          await other.getByRole('button', { name: 'Sign out' }).click();
+        }
+        await page.getByText('Your session has ended').waitFor();
+        assert.ok(!(await page.content()).includes('hunter2'), end);
+        const requests: string[] = [];
+        page.on('request', (request) => requests.push(new URL(request.url()).pathname));
+        await page.clock.runFor(120_000);
+        // Requests are reported in order, so any that a timer has sent come before this one.
+        await page.evaluate('fetch("/v1/status/leader").then(() => {})');
+        // The sign-in form lists the auth methods once.
+        const polled = requests.filter((path) => path !== '/v1/acl/auth-methods');
+        assert.deepEqual(polled, ['/v1/status/leader'], end);
+        await context.close();
+      }
+      await agent.ok('var purge ended', { env: { NOMAD_TOKEN: admin } });
     },
   },
   {

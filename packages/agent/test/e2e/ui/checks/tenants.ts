@@ -98,16 +98,18 @@ async function newProdToken(stage: UiFixture): Promise<string> {
   return (await put<{ SecretID: string }>(api(stage, 'acl/token'), token, stage.admin)).SecretID;
 }
 
-/** Drops the session while the job editor is open, and signs in through the dialog that appears. */
+/** Drops the session while the job editor is open, and signs in through the form that appears. */
 async function signInAgain(page: Page, secret: string): Promise<void> {
   await page.context().clearCookies();
   const signIn = page.getByLabel('Secret ID of a token');
-  while (!(await signIn.isVisible())) await page.getByRole('button', { name: 'Plan' }).dispatchEvent('click');
+  // The button disappears with the page as soon as any request is denied.
+  const plan = page.getByRole('button', { name: 'Plan' });
+  while (!(await signIn.isVisible()))
+    await plan.evaluateAll((buttons) => buttons.map((button) => button.click()));
   await sees(page, 'You have unsaved changes');
-  await press(page.getByRole('dialog'), 'Close');
-  await press(page, 'Sign in');
+  await page.getByRole('button', { name: 'Copy the unsaved job files' }).waitFor();
   await signIn.fill(secret);
-  await press(page.getByRole('dialog'), 'Sign in');
+  await press(page, 'Sign in');
   await signIn.waitFor({ state: 'detached' });
 }
 
@@ -180,7 +182,7 @@ export const tenantChecks: readonly UiCheck[] = [
         ['kv', 'Permission denied'],
       ]);
       await page.context().clearCookies();
-      await visitPages(page, [['jobs/billing@default', 'You are signed out']]);
+      await visitPages(page, [['jobs/billing@default', 'Your session has ended']]);
       await context.close();
     },
   },

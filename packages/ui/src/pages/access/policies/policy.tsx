@@ -37,7 +37,7 @@ export function Page({ params }: PageProps): JSX.Element {
 }
 
 function Policy({ policy, isNew }: { readonly policy: ACLPolicy; readonly isNew: boolean }): JSX.Element {
-  const draft = useDraft<ACLPolicy>(`policy ${policy.Name}`);
+  const draft = useDraft<ACLPolicy>(`policy ${policy.Name}`, ({ Rules }) => Rules);
   const edited = draft.value ?? policy;
   const { Name: name, Description: description, Rules: rules } = edited;
   const [action, setAction] = useState('');

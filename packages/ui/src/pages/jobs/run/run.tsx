@@ -214,7 +214,7 @@ function missingValues(draft: JobDraft): string | undefined {
 }
 
 function JobEditor({ title, draft: given, draftName, job }: JobEditorProps): JSX.Element {
-  const unsaved = useDraft<JobDraft>(draftName);
+  const unsaved = useDraft<JobDraft>(draftName, ({ source }) => source);
   const { value: draft = given, set: setDraft } = unsaved;
   const { planned, errors, busy, clearErrors, look, run } = useSubmission(draft, unsaved.discard);
   const isPlanned = planned?.draft === draft;

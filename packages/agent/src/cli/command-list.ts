@@ -246,7 +246,7 @@ export const commandList: Readonly<Record<string, Group | string | readonly [str
   'git update': 'Change, pause or resume a Git source',
   image: group('Run images without a registry', () => import('./commands/image.ts')),
   'image delete': 'Delete a pushed image',
-  'image list': 'List the pushed images',
+  'image list': 'List the pushed images, or those that run',
   'image push': 'Upload an image to the servers',
   import: group('Migrate from Nomad or Docker Compose'),
   'import client': ['Migrate the running tasks of a Nomad client', () => import('./commands/import/client.ts')],

@@ -16,7 +16,7 @@ const otherCommands: ReadonlyMap<string, string> = new Map([
     '"serai operation list" shows the changes of a project, and "serai alloc status" the events of an instance.',
   ],
   ['export', '"serai compose cp SERVICE:PATH -" writes a tar archive.'],
-  ['images', 'use "serai compose config -images", or "serai image list" for those that the servers store.'],
+  ['images', 'use "serai compose config -images", or "serai image list -running" for those that run.'],
   ['pause', 'use "serai compose stop".'],
   ['port', '"serai compose ps" lists the published ports.'],
   ['publish', 'use "docker compose publish", which needs no cluster.'],

@@ -11,6 +11,7 @@ import type {
   DNSConfig,
   LogConfig,
   TaskHealthcheck,
+  TaskImage,
   TaskResourceUsage,
 } from '@serai/api';
 import type { UserIdentity } from '#supervisor';
@@ -444,6 +445,8 @@ export interface TaskDriver {
   dataRoot?(): Promise<string | undefined>;
   /** Returns the cgroup file (`cgroup.freeze` or `freezer.state`) that freezes all of a task's processes, if it has one. */
   freezer?(taskId: string): Promise<string | undefined>;
+  /** Returns the image of a task that was started or recovered. */
+  imageOf?(taskId: string): TaskImage | undefined;
   /** Returns the health check of the image that a task runs. */
   imageHealthcheck?(taskId: string): Promise<ImageHealthcheck>;
   /** Returns the verdict of a task's daemon, if that runs the image's health check itself. */

@@ -154,6 +154,7 @@ export {
   hasReleaseStep,
   hasRunOnce,
   imageConfigOf,
+  isContainerTask,
   isOfSameRun,
   isPinnable,
   isRecreated,

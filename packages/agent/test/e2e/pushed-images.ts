@@ -9,7 +9,7 @@ import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import type { AllocListStub, PushedImage } from '@serai/api';
+import type { AllocListStub, PushedImage, RunningImage } from '@serai/api';
 import { buildImage } from '#images';
 import { checkImageIdentity } from './compose-images.ts';
 import { ComposeMachine } from './stage/compose-machine.ts';
@@ -88,7 +88,14 @@ async function scenario(): Promise<void> {
   await machine.ok('job run web.nomad.hcl', shop);
   await runs('first with green');
 
-  assert.match(await machine.ok('image list', lab), /No images/);
+  const container = daemon.docker('ps', '-q', '--filter', 'name=^web-');
+  const [running] = await json<RunningImage[]>('image list -running -json');
+  assert.deepEqual(
+    [running?.JobID, running?.ImageID],
+    ['web', daemon.docker('inspect', '-f', '{{.Image}}', container)],
+  );
+  assert.match(await machine.ok('image list -running -namespace=*', lab), /No containers run/);
+  assert.match(await machine.ok('image list', lab), /No images.*image list -running/);
   const refused = await machine.serai('job run web.nomad.hcl', lab);
   assert.match(refused.stderr, /has no image web:1/);
 

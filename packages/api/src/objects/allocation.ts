@@ -18,6 +18,7 @@ import {
   uint,
 } from '../schema.ts';
 import { AllocMetric } from './evaluation.ts';
+import { TaskImage } from './image.ts';
 import { DNSConfig, Job, NetworkResource, Resources, TaskLifecycleConfig } from './job.ts';
 import { ServiceCheckState } from './service.ts';
 
@@ -125,6 +126,8 @@ export const TaskState = struct('TaskState', {
   CrashingSince: opt(int),
   /** Serai extension: the number of its `post_start` commands that must still succeed before it can be healthy. */
   PendingPostStarts: opt(int),
+  /** Serai extension: the image that its container was last started from. */
+  Image: opt(TaskImage),
 });
 export interface TaskState extends Static<typeof TaskState> {}
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Container images and files that were pushed to the servers, so that jobs need no registry. Not in Nomad.
+// The images that tasks run, and the images and files that were pushed to the servers. Not in Nomad.
 
 import { int, list, type Static, str, struct, uint } from '../schema.ts';
 
@@ -24,3 +24,37 @@ export const PushedImage = struct('PushedImage', {
   ModifyIndex: uint,
 });
 export interface PushedImage extends Static<typeof PushedImage> {}
+
+/** The image of a task's container, as its node's Docker or Podman identifies it. */
+export const TaskImage = struct('TaskImage', {
+  /** The reference that the node resolved, or '' if it found the image by its ID. */
+  Name: str,
+  /** The engine's image ID, `sha256:…`. */
+  ID: str,
+  /** Its digest in the repository of `Name`, `sha256:…`, or '' if it has none. */
+  Digest: str,
+});
+export interface TaskImage extends Static<typeof TaskImage> {}
+
+/** A task that runs a container, and the image of that container. */
+export const RunningImage = struct('RunningImage', {
+  Namespace: str,
+  JobID: str,
+  TaskGroup: str,
+  Task: str,
+  AllocID: str,
+  NodeID: str,
+  NodeName: str,
+  Driver: str,
+  /** The reference that the node resolved, or else the one in the job. */
+  Image: str,
+  /** The engine's image ID, and the registry's digest if there is one. Both are '' if the node has reported none. */
+  ImageID: str,
+  Digest: str,
+  /**
+   * '' if the row is certain. `not-reported`: the node doesn't report images, as those of Nomad and older releases don't.
+   * `node-down`: the node doesn't respond, and the row is its last report.
+   */
+  Unknown: str,
+});
+export interface RunningImage extends Static<typeof RunningImage> {}

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { PushedImage } from '../objects/image.ts';
+import { PushedImage, RunningImage } from '../objects/image.ts';
 import {
   Image_Check,
   Image_Commit,
   Image_Delete,
   Image_List,
   Image_Platforms,
+  Image_Running,
   Image_Upload,
 } from '../rpc/image.ts';
 import { list, opt, str, struct } from '../schema.ts';
@@ -18,12 +19,19 @@ import { body, json, remove, streamBody, write } from './route.ts';
 /** Maximum size in bytes of a pushed image's layer, both compressed and uncompressed. Larger ones are rejected. */
 export const maxImageLayerBytes = 32 * 1024 * 1024 * 1024;
 
-/** HTTP route declarations for pushed images. A push checks which blobs are missing, uploads those, and commits. */
+/** HTTP route declarations for images. A push checks which blobs are missing, uploads those, and commits. */
 export const imageRoutes = routeGroup('images', {
   list: forward({
     by: Image_List,
     path: '/v1/images',
     response: json(list(PushedImage)),
+    blocking: true,
+    result: (reply) => listed(reply.Images),
+  }),
+  running: forward({
+    by: Image_Running,
+    path: '/v1/images/running',
+    response: json(list(RunningImage)),
     blocking: true,
     result: (reply) => listed(reply.Images),
   }),

@@ -2,7 +2,7 @@
 // Image.*: how users push images to the servers, and how nodes and other servers read them. A blob is a layer or an
 // image's configuration. It is compressed with gzip, and named by the digest of its uncompressed content.
 
-import { PushedImage } from '../objects/image.ts';
+import { PushedImage, RunningImage } from '../objects/image.ts';
 import { betweenServers, clientOnly, here, lists, writes } from '../permissions/access.ts';
 import { anyOf } from '../permissions/requirement.ts';
 import { bool, int, list, opt, str, struct, uint } from '../schema.ts';
@@ -26,6 +26,11 @@ const pushes = writes(anyOf('submit-job', 'register-job'));
 export const Image_List = method('Image.List', lists('read-job'), {
   request: GenericRequest,
   reply: struct('ImageListResponse', { Images: list(PushedImage), ...queryMeta }),
+});
+/** RPC that lists the running container tasks with their images. */
+export const Image_Running = method('Image.Running', lists('read-job'), {
+  request: GenericRequest,
+  reply: struct('ImageRunningResponse', { Images: list(RunningImage), ...queryMeta }),
 });
 /** RPC that returns the platforms of the nodes that a namespace may use, or of one pool's, the most common first. */
 export const Image_Platforms = method(

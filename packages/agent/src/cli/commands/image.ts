@@ -13,7 +13,7 @@ import {
   pushLocalImage,
 } from '#images';
 import { filesPlatform, pushedImageName, pushedReference, shortDigest } from '#model';
-import { type CommandContext, defineCommand, type FlagsOf } from '../command.ts';
+import { type Command, type CommandContext, defineCommand, type FlagsOf } from '../command.ts';
 import { exactArgs, jsonFlag } from '../common-flags.ts';
 import { connect } from '../connection/api.ts';
 import { attempting } from '../failure.ts';
@@ -21,6 +21,7 @@ import { formatAge, formatBytes, formatJson } from '../output/format.ts';
 import { withPushProgress } from '../output/push-progress.ts';
 import { formatList } from '../output/ui.ts';
 import { changeCommand, listCommand } from '../verbs.ts';
+import { listRunningImages } from './image-running.ts';
 
 /** The `serai image push` command. */
 export const push = defineCommand({
@@ -97,15 +98,20 @@ function pushedText(name: string, { image, sentLayers, sentBytes }: PushResult):
 
 const jobsText = ({ UsedBy }: PushedImage): string => (UsedBy ?? []).join(', ');
 
-/** The `serai image list` command. */
-export const list = listCommand({
+const runningHint = 'To list the images that tasks run, use "serai image list -running".';
+
+const listPushed = listCommand({
   usage: 'image list [options]',
   help: `
 Lists the pushed images. A name in parentheses has moved to a newer image or was deleted: that image is kept while a
-stored version of a job uses it, so that the job can be rolled back.`,
+stored version of a job uses it, so that the job can be rolled back.
+
+With -running, lists the docker and podman tasks that run, each with its node and the digest that the node reports. An
+image without a registry digest shows its ID. Exits with 2 if a node reports none or doesn't respond. Needs read-job.`,
+  flags: { running: { kind: 'bool', help: 'List the images that tasks run, instead of the pushed ones.' } },
   route: routes.images.list,
-  empty: 'No images',
-  text: (images, { api, clock }) => {
+  empty: `No images have been pushed. ${runningHint}`,
+  text: (images, { api, clock, ui }) => {
     const isAll = api.namespace === '*';
     const rows = images
       .toSorted((a, b) => b.CreateIndex - a.CreateIndex)
@@ -119,9 +125,17 @@ stored version of a job uses it, so that the job can be rolled back.`,
         jobsText(image) || '<none>',
       ]);
     const head = ['Name', ...(isAll ? ['Namespace'] : []), 'ID', 'Platform', 'Size', 'Modified', 'Used By'];
-    return formatList([head, ...rows]);
+    const hint = ui.interactive ? `\n\nThese are the pushed images. ${runningHint}` : '';
+    return formatList([head, ...rows]) + hint;
   },
 });
+
+/** The `serai image list` command. */
+export const list: Command = {
+  ...listPushed,
+  run: (context, flags, args) =>
+    (flags.bool('running') ? listRunningImages : listPushed.run)(context, flags, args),
+};
 
 /** The `serai image delete` command. */
 export const remove = changeCommand({

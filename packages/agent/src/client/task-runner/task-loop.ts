@@ -130,7 +130,7 @@ export class TaskLoop {
         onWait: (message) =>
           machine.publish(taskEvents.driver(`Waiting to reattach to the task: ${message}`)),
       });
-      machine.run({ event: undefined });
+      machine.run({ event: undefined, image: process.image });
       this.#startRunningHooks('recovered');
       await machine.changed({ urgent: true });
       // A kill may have been requested during the recovery.
@@ -150,7 +150,7 @@ export class TaskLoop {
   }
 
   async #start(): Promise<StartResult> {
-    const { machine, launch, stop, metrics, requests } = this.#deps;
+    const { machine, process, launch, stop, metrics, requests } = this.#deps;
     requests.begin();
     try {
       await launch.start();
@@ -158,7 +158,7 @@ export class TaskLoop {
       return await this.#startFailed(error);
     }
     const start = machine.hasStarted ? 'again' : 'first';
-    machine.run({ event: taskEvents.started() });
+    machine.run({ event: taskEvents.started(), image: process.image });
     requests.restart = undefined;
     this.#startRunningHooks(start);
     metrics.incr('nomad.client.allocs.running', 1, this.#labels);

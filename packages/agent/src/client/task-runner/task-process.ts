@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The task runner's handle on a task's process. There is at most one, managed by one driver.
 
-import type { TaskResourceUsage } from '@serai/api';
+import type { TaskImage, TaskResourceUsage } from '@serai/api';
 import { AppError, type Logger } from '#base';
 import type {
   DiskFootprint,
@@ -66,6 +66,10 @@ export class TaskProcess {
   }
   get setup(): TaskSetup | undefined {
     return this.#record?.setup;
+  }
+  /** The image of the process, if it is a container's. */
+  get image(): TaskImage | undefined {
+    return this.#attached && this.#record ? this.#driver?.imageOf?.(this.#record.id) : undefined;
   }
 
   async start(

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // A task's state as it is reported to the servers. Each change creates a new object.
 
-import type { ServiceCheckState, TaskState } from '@serai/api';
+import type { ServiceCheckState, TaskImage, TaskState } from '@serai/api';
 import { make, TaskState as TaskStateSchema, zeroTime } from '@serai/api';
 import type { Clock, Logger } from '#base';
 import { crashingSince } from '#model';
@@ -94,7 +94,7 @@ export class TaskStateMachine {
   }
 
   /** Marks the task as running. There is no event for a recovered process. */
-  run({ event }: { event: TaskEventDraft | undefined }): void {
+  run({ event, image }: { event: TaskEventDraft | undefined; image?: TaskImage | undefined }): void {
     if (event) {
       this.add(event);
       this.#startedInRound = true;
@@ -102,6 +102,7 @@ export class TaskStateMachine {
     }
     this.#state = {
       ...this.#state,
+      ...(image && { Image: { ...image, Name: this.#redactor.text(image.Name) } }),
       State: 'running',
       StartedAt: event || !this.hasStarted ? this.#clock.nowIso() : this.#state.StartedAt,
     };

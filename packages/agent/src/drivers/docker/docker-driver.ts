@@ -2,7 +2,7 @@
 // The docker driver: runs containers through the Engine API of a local Docker or Podman daemon, which keeps them running
 // while the agent is down.
 
-import type { TaskResourceUsage } from '@serai/api';
+import type { TaskImage, TaskResourceUsage } from '@serai/api';
 import { AppError, StoppableClock, signalName, signalNumber } from '#base';
 import { type DockerTaskConfig, parseDockerTaskConfig } from '#model';
 import { readBootId } from '#supervisor';
@@ -213,9 +213,10 @@ export class DockerDriver implements TaskDriver {
         this.#watch.ready(),
       ]);
       try {
-        const running = await this.#launch(task, image, context).catch(async (error: unknown) => {
+        const identified = await this.#images.withDigest(image, task.pinnedImage);
+        const running = await this.#launch(task, identified, context).catch(async (error: unknown) => {
           if (!(await this.namespaces.revive(task))) throw error;
-          return await this.#launch(task, image, context);
+          return await this.#launch(task, identified, context);
         });
         this.#tasks.set(task.id, running);
         return { handle: dockerHandleOf(running, task) };
@@ -270,7 +271,7 @@ export class DockerDriver implements TaskDriver {
     }
     const running = this.#running(
       { ...found, id, paths },
-      { ...found, isKept, outputSince: found.adoptedAt },
+      { ...found, image: await this.#images.withDigest(found.image), isKept, outputSince: found.adoptedAt },
     );
     await this.#images.store.keep(found.image, id);
     // An older agent may not have protected it, and its handles don't say whether the image is pinned.
@@ -322,6 +323,14 @@ export class DockerDriver implements TaskDriver {
 
   async freezer(taskId: string): Promise<string | undefined> {
     return await containerFreezer(await this.#containers.inspect(this.#get(taskId).containerId));
+  }
+
+  imageOf(taskId: string): TaskImage | undefined {
+    const task = this.#tasks.get(taskId);
+    if (!task) return undefined;
+    const { id, name, digest = '' } = task.image;
+    // Podman omits the algorithm.
+    return { Name: name === id ? '' : name, ID: id.replace(/^(sha256:)?/, 'sha256:'), Digest: digest };
   }
 
   async imageHealthcheck(taskId: string): Promise<ImageHealthcheck> {

@@ -2,7 +2,7 @@
 // The podman driver: the task options and plugin configuration of Nomad's Podman plugin, on the Docker driver's code. It
 // passes each task to the Podman service of the socket that the task names.
 
-import type { TaskResourceUsage } from '@serai/api';
+import type { TaskImage, TaskResourceUsage } from '@serai/api';
 import { AppError } from '#base';
 import { defaultPodmanSocket, type PodmanTaskConfig, parsePodmanTaskConfig } from '#model';
 import type {
@@ -176,6 +176,10 @@ class PodmanDriver implements TaskDriver {
 
   async diskFootprint(taskId: string, device: number): Promise<DiskFootprint> {
     return await this.#driverOf(taskId).diskFootprint(taskId, device);
+  }
+
+  imageOf(taskId: string): TaskImage | undefined {
+    return [...this.#services.values()].find(({ driver }) => driver.has(taskId))?.driver.imageOf(taskId);
   }
 
   async freezer(taskId: string): Promise<string | undefined> {

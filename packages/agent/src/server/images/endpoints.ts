@@ -10,6 +10,7 @@ import {
   Image_Platforms,
   Image_Read,
   Image_Replicate,
+  Image_Running,
   Image_Upload,
   type PushedImage,
 } from '@serai/api';
@@ -38,6 +39,7 @@ import { namespaceOf, query, queryMetaAt } from '../core/query.ts';
 import type { ImageContext } from './context.ts';
 import { grantedImageIds } from './grants.ts';
 import { commitImage, missingBlobs, namespacePlatforms, receiveBlob } from './push.ts';
+import { runningImages } from './running.ts';
 
 /** Returns the function that converts the rows of images to their API objects. */
 function imageView(state: StateReader): (row: ImageRow) => PushedImage {
@@ -82,6 +84,18 @@ export function imageEndpoints(context: ImageContext): readonly Endpoint[] {
           index: state.tableIndex('images', 'jobVersions'),
           get value() {
             return { Images: rows.map(imageView(state)) };
+          },
+        };
+      }),
+    ),
+    endpoint(Image_Running, (args, rpc) =>
+      query(context, { args, rpc }, (state, watch) => {
+        watch.table('allocs', 'nodes');
+        const isVisible = rpc.guard.listFilter();
+        return {
+          index: state.tableIndex('allocs', 'nodes'),
+          get value() {
+            return { Images: runningImages(state, isVisible) };
           },
         };
       }),

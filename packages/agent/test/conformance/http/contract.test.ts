@@ -225,6 +225,7 @@ const ours = new Set([
   'PUT /v1/backup/resume',
   'POST /v1/backup/resume',
   'GET /v1/images',
+  'GET /v1/images/running',
   'GET /v1/images/platforms',
   'PUT /v1/images/check',
   'POST /v1/images/check',

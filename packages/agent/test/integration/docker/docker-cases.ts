@@ -466,16 +466,18 @@ test('a private image requires credentials, is pulled once for concurrent tasks,
   const image = `${registry}/team/app:1`;
   const { username, password } = registryUser;
   const login = ['--config', home];
-  const push = (text: string): void => {
+  /** Returns the digest that the registry has stored. */
+  const push = (text: string): string | undefined => {
     const root = daemon.directory(`root-${text}`);
     cpSync(daemon.imageRoot, root, { recursive: true, verbatimSymlinks: true });
     writeFileSync(join(root, 'etc', 'text'), text);
     daemon.import(root, image);
-    daemon.docker(...login, 'push', '-q', image);
+    const output = daemon.docker(...login, 'push', image);
     daemon.docker('rmi', image);
+    return /digest: (sha256:\w+)/.exec(output)?.[1];
   };
   daemon.docker(...login, 'login', '-u', username, '-p', password, registry);
-  push('old');
+  const oldDigest = push('old');
   const gc = { image_delay: '0s' };
   const docker = new DockerFixture(t, daemon, { gc });
   await assert.rejects(
@@ -495,6 +497,15 @@ test('a private image requires credentials, is pulled once for concurrent tasks,
   // Another namespace does not get it from the cache, by name or by ID, even from a restarted agent.
   const id = daemon.docker('inspect', '-f', '{{.Id}}', image);
   const restarted = openDriver(daemon, docker.sandbox);
+  const [first = assert.fail()] = both;
+  const reported = { Name: image, ID: id, Digest: oldDigest };
+  assert.deepEqual(docker.driver.imageOf?.(first.task.id), reported);
+  // The previous release's handles have no digest.
+  const upgraded = openDriver(daemon, docker.sandbox);
+  const oldHandle = JSON.stringify(first.handle, (key, value) => (key === 'digest' ? undefined : value));
+  await upgraded.recover(first.task, JSON.parse(oldHandle));
+  assert.deepEqual(upgraded.imageOf?.(first.task.id), reported);
+  await upgraded.close?.();
   for (const name of [image, id, id.slice(7, 11)]) {
     const task = docker.sandbox.task(restarted, {
       ...inNamespace('other'),
@@ -513,6 +524,11 @@ test('a private image requires credentials, is pulled once for concurrent tasks,
     (await knowing.run('cat /etc/text', { image, ...config }, { taskName: `t${knowing.told.length}` }))
       .output;
   assert.equal(await run({ force_pull: true }), 'new');
+  assert.deepEqual(
+    docker.driver.imageOf?.(first.task.id),
+    reported,
+    'the tag has moved, but the task has not',
+  );
   for (const { task } of both) await docker.driver.destroy(task.id);
   await knowing.end();
   while (daemon.docker('images', '-q', `${registry}/team/app`) !== '') await systemClock.sleep(20);

@@ -127,21 +127,45 @@ export class ImageProvider {
     const task = { id: `pull/${++this.#pullsAhead}`, owner: { namespace, jobId }, pinnedImage };
     const image = await this.provide({ task, config, refreshes, context: { signal, report: () => {} } });
     this.#clock.after(pulledAheadMs, () => this.store.release(image, task.id), { unref: true });
-    const { RepoDigests } = (await this.store.find(image.id)) ?? {};
     const Config = await this.store.settings(image.id);
     const own = parseImage(config.image);
     const command = Config?.Cmd?.[0]?.startsWith('-') === false ? Config.Cmd : Config?.Entrypoint;
     const declared = { volumes: Object.keys(Config?.Volumes ?? {}), ...(command && { command }) };
     if (isPushedImage(config.image)) return { references: [`${own.repository}@${own.digest}`], ...declared };
     const references: string[] = [];
-    for (const { digest, repository } of (RepoDigests ?? []).flatMap(
-      (each) => splitDockerImage(each) ?? [],
-    )) {
+    for (const { digest } of await this.#digestsOf(image.id, own)) {
       const reference = `${own.repository}@${digest}`;
-      const isOwn = shortImageName({ ...own, repository }) === shortImageName(own);
-      if (isOwn && (await this.store.find(reference))?.Id === image.id) references.push(reference);
+      if ((await this.store.find(reference))?.Id === image.id) references.push(reference);
     }
     return { references: references.length > 0 ? references : [image.id], ...declared };
+  }
+
+  /** Adds an image's registry digest. Of several, it is the one that its name or `pin` has. Never rejects. */
+  async withDigest(image: UsedImage, pin = ''): Promise<UsedImage> {
+    if (image.digest !== undefined || image.name === image.id) return image;
+    try {
+      const own = parseImage(image.name);
+      // Podman gives its own builds a digest too, which no registry has.
+      const digests = (await this.#digestsOf(image.id, own))
+        .filter(({ repository }) => !repository.startsWith('localhost/'))
+        .map(({ digest }) => digest);
+      const named = digests.find((digest) => digest === own.digest || pin.endsWith(`@${digest}`));
+      return { ...image, digest: named ?? digests[0] ?? '' };
+    } catch (error) {
+      this.#log.warn('the digest of an image could not be read', { id: image.id, error });
+      return image;
+    }
+  }
+
+  /** Returns an image's digests in one repository. Those in others may be another namespace's. */
+  async #digestsOf(
+    id: string,
+    own: ImageReference,
+  ): Promise<Pick<ImageReference, 'repository' | 'digest'>[]> {
+    const { RepoDigests } = (await this.store.find(id)) ?? {};
+    return (RepoDigests ?? [])
+      .flatMap((each) => splitDockerImage(each) ?? [])
+      .filter(({ repository }) => shortImageName({ ...own, repository }) === shortImageName(own));
   }
 
   /** Only the digest is taken from a pin, so that the node that reported it can't choose another repository. */

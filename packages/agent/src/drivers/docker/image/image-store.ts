@@ -27,6 +27,8 @@ export interface UsedImage {
   readonly name: string;
   /** Whether it came from a registry or an archive, and so may be garbage collected. Locally built images are kept. */
   readonly isReplaceable: boolean;
+  /** Its digest in the repository of `name`, or ''. Undefined if `ImageProvider.withDigest` has not read it. */
+  readonly digest?: string;
 }
 
 interface Entry {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // Deletes what makes a data directory an agent's, for "serai reset". Only known entries go, and never a host volume.
 
-import { constants, existsSync, realpathSync } from 'node:fs';
-import { cp, readdir, readFile, rmdir } from 'node:fs/promises';
+import { existsSync, realpathSync } from 'node:fs';
+import { cp, readdir, readFile, rename, rmdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { evidenceDirectory } from '#audit';
 import { type Clock, type Logger, parseMountInfo, SafeDir } from '#base';
@@ -67,11 +67,9 @@ export async function resetDataDirectory(
 async function keepEvidence({ dataDir, clock }: ResetContext): Promise<void> {
   const evidence = join(dataDir, 'server', evidenceDirectory);
   if (!existsSync(evidence)) return;
-  // A copy, since either directory may be a mount point.
-  await cp(evidence, join(auditDirectory(dataDir), `cluster-${Math.floor(clock.nowMs())}`), {
-    recursive: true,
-    mode: constants.COPYFILE_FICLONE,
-  });
+  const kept = join(auditDirectory(dataDir), `cluster-${Math.floor(clock.nowMs())}`);
+  // Either directory may be a mount point.
+  await rename(evidence, kept).catch(() => cp(evidence, kept, { recursive: true }));
 }
 
 function realPath(path: string): string {

@@ -10,6 +10,8 @@ export interface AuditedCaller {
   /** The token's accessor ID, or '' for the anonymous identity. */
   readonly accessorId: string;
   readonly name?: string | undefined;
+  /** The names of the person who has the token, such as the subject, email address and user name of a login. */
+  readonly users?: readonly string[] | undefined;
   readonly policies?: readonly string[] | undefined;
   readonly roles?: readonly string[] | undefined;
   /** Whether the token is a management token. */

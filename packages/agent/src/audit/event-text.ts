@@ -38,6 +38,7 @@ export function formatCall(id: string, call: AuditedCall): FormattedCall {
   const auth =
     `"auth":{"accessor_id":${quoted(caller.accessorId || 'anonymous')}` +
     optional('name', caller.name) +
+    (caller.users?.join() === caller.name ? '' : list('users', caller.users)) +
     (caller.management === undefined ? '' : `,"management":${caller.management === true}`) +
     (caller.global === undefined ? '' : `,"global":${caller.global === true}`) +
     list('policies', caller.policies) +

@@ -2,7 +2,7 @@
 // Converts an error into an audit outcome.
 
 import { AppError, type AppErrorOptions, type ErrorCode } from '#base';
-import type { AuditedOutcome } from './call.ts';
+import type { AuditedOutcome, AuditedSubject } from './call.ts';
 
 /** The messages with which this agent or a server rejects a token. */
 const badToken = /ACL token (not found|expired|is invalid)$/;
@@ -33,8 +33,17 @@ export function failedOutcome(
   };
 }
 
+/** A job that a rule of the cluster has refused. */
+export interface RefusedJob extends AuditedSubject {
+  readonly deniedBy: string;
+}
+
 /** Returns the options of an error with which a rule of the cluster refuses a call, so that it is audited as a denial. */
-export const refusedBy = (rule: string): AppErrorOptions => ({
+export const refusedBy = (deniedBy: string, job?: AuditedSubject): AppErrorOptions => ({
   reason: 'rule-refused',
-  context: { deniedBy: rule },
+  context: { deniedBy, ...(job && { refusedJobs: [{ ...job, deniedBy }] }) },
 });
+
+/** Returns the jobs that an error reports as refused. An error that stands for several others passes them on. */
+export const refusedJobsOf = (error: unknown): readonly RefusedJob[] =>
+  (AppError.from(error).context['refusedJobs'] as readonly RefusedJob[] | undefined) ?? [];

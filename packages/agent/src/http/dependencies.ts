@@ -31,6 +31,7 @@ export interface Identity {
   /** '' for the anonymous identity */
   readonly accessorId: string;
   readonly name?: string;
+  readonly users?: readonly string[];
   readonly policies?: readonly string[];
   readonly roles?: readonly string[];
   readonly management?: boolean;

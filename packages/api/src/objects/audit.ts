@@ -36,6 +36,8 @@ export const AuditEvent = struct('AuditEvent', {
   Detail: opt(str),
   AccessorID: str,
   TokenName: str,
+  /** The names of the token's person, from a login or an invitation, if they differ from the token's. The last is the most readable. */
+  Users: opt(list(str)),
   Address: str,
   Certificate: opt(str),
   /** The HTTP method and path, or `RPC` and the method's name. */
@@ -131,3 +133,7 @@ export function auditOutcomeOf({
   if (DeniedBy || Status === 401 || Status === 403) return 'denied';
   return Status >= 400 || error !== '' ? 'failed' : 'ok';
 }
+
+/** Returns the name of the person, task or service that caused an event, or '' if it had none. */
+export const auditActorOf = ({ Users, TokenName }: Pick<AuditEvent, 'Users' | 'TokenName'>): string =>
+  Users?.at(-1) ?? TokenName;

@@ -64,7 +64,12 @@ export const Audit_ListFiles = method('Audit.ListFiles', copies, {
     FlushReads: bool,
     ...queryOptions,
   }),
-  reply: struct('AuditListFilesResponse', { Files: list(FileEnd), Version: str }),
+  reply: struct('AuditListFilesResponse', {
+    Files: list(FileEnd),
+    Version: str,
+    /** Whether the server has events that it can't write. */
+    IsBehind: bool,
+  }),
 });
 
 /** Returns signed lines of a file from a byte offset. */

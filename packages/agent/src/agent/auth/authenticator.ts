@@ -91,12 +91,13 @@ function identityOf(caller: Principal): Identity {
   return identity;
 }
 
-function asIdentity({ id, kind, name, acl, policies, roles, global }: Principal): Identity {
+function asIdentity({ id, kind, name, users, acl, policies, roles, global }: Principal): Identity {
   if (kind === 'anonymous') return anonymous;
   return {
     accessorId: id,
     name,
     management: acl.management,
+    ...(users === undefined ? {} : { users }),
     ...(policies === undefined ? {} : { policies }),
     ...(roles === undefined ? {} : { roles }),
     ...(global === undefined ? {} : { global }),

@@ -77,7 +77,10 @@ async function openEvidenceLog(
   tools: AuditLogDependencies,
 ): Promise<EvidenceLog | undefined> {
   const directory = join(dataDir, 'server', evidenceDirectory);
-  if (!audit) return void (await markUnrecorded(directory, tools.clock.nowMs()));
+  if (!audit) {
+    markUnrecorded(directory, tools.clock.nowMs());
+    return undefined;
+  }
   const settings = {
     ...audit,
     directory,

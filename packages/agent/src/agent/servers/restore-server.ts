@@ -125,7 +125,7 @@ export async function restoreServer(
   // A backup without an audit log says nothing about any earlier time.
   const hasEvidence = existsSync(join(download, evidenceDirectory));
   await mkdir(join(download, evidenceDirectory), { recursive: true, mode: 0o700 });
-  await markUnrecorded(join(download, evidenceDirectory), hasEvidence ? snapshot.timeMs : 0);
+  markUnrecorded(join(download, evidenceDirectory), hasEvidence ? snapshot.timeMs : 0);
   for (const name of [imagesDirectory, evidenceDirectory].filter((each) =>
     existsSync(join(download, each)),
   )) {

@@ -22,6 +22,9 @@ export interface Copy {
   readonly expiredMs: number;
 }
 
+/** Describes the gap of a server whose writes fail. */
+export const unwrittenText = `the server can't write its audit log: see "serai attention"`;
+
 const dropTexts: Readonly<Record<string, string>> = {
   retention: 'deleted after the retention period',
   space: 'deleted early, because the log reached its size limit',
@@ -59,7 +62,7 @@ function unrecordedGap({ start, startMs }: Segment): Gap | undefined {
     sinceMs: start.unrecorded.since_ms,
     untilMs: startMs,
     cause: 'unrecorded',
-    text: 'not recorded: the server ran 0.6.0, had no audit log, or was restored from a backup. Try "serai audit search -local" there',
+    text: 'not recorded: the server was not upgraded yet, had no audit log, could not write it, or was restored from a backup. Try "serai audit search -local" there',
   };
 }
 

@@ -5,7 +5,7 @@ import { appendFileSync, mkdtempSync, readFileSync, rmSync, truncateSync, writeF
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { Conditions, dayMs, nullLogger, nullMetrics, seededRandom } from '#base';
+import { Conditions, dayMs, hourMs, nullLogger, nullMetrics, seededRandom } from '#base';
 import { VirtualClock } from '#testing';
 import type { AuditedCall } from '../call.ts';
 import { HashChain, readLink } from '../chain.ts';
@@ -178,6 +178,51 @@ test('events are found by person, object and text, whichever characters those ha
     assert.deepEqual(await servers.objects(log, criteria), objects, JSON.stringify(criteria));
 });
 
+test('a count is found by any time since its first repeat', async (t) => {
+  const servers = new Servers(t);
+  const { clock, random } = servers;
+  const log = await servers.start('m1');
+  const since = clock.nowIso();
+  const period = { sinceMs: clock.nowMs() + 1_000, untilMs: clock.nowMs() + 2_000 };
+  clock.set(hourMs - 1);
+  const decision = { call, outcome: { status: 200 }, count: 3, since };
+  await log.add(formatDecision(random.uuid(), clock.nowIso(), decision), true);
+  await servers.write(log, 'later');
+  for (const isForward of [true, false])
+    assert.deepEqual(await servers.objects(log, period, { isForward }), ['web']);
+});
+
+test('events that a full disk keeps in memory are a gap, which stays if the server stops without them', async (t) => {
+  const servers = new Servers(t);
+  const log = await servers.start('m1', { enforced: false });
+  const fill = () => t.mock.method(log.store, 'append', () => Promise.reject(new Error('ENOSPC')));
+  servers.clock.set(1_000);
+  const full = fill();
+  await servers.write(log, 'late');
+  assert.deepEqual(servers.causes(log), ['unrecorded']);
+  full.mock.restore();
+  await log.flush();
+  assert.deepEqual([await servers.objects(log), servers.causes(log)], [['late'], []]);
+
+  fill();
+  await servers.write(log, 'lost');
+  const restarted = await servers.restart(log, 'm1');
+  assert.deepEqual([await servers.objects(restarted), servers.causes(restarted)], [['late'], ['unrecorded']]);
+});
+
+test('expired events are deleted even if the disk is too full to note that', async (t) => {
+  const servers = new Servers(t);
+  const log = await servers.start('m1');
+  await servers.write(log, 'old');
+  const full = t.mock.method(log.store, 'append', () => Promise.reject(new Error('ENOSPC')));
+  servers.clock.set(400 * dayMs);
+  await log.checkRetention();
+  assert.deepEqual(log.store.segments, []);
+  full.mock.restore();
+  await log.flush();
+  assert.deepEqual(servers.causes(log, 0), ['retention']);
+});
+
 test('events from before the clock went backward are still found by their time', async (t) => {
   const servers = new Servers(t);
   const log = await servers.start('m1');
@@ -336,7 +381,7 @@ test('the time before an upgrade, and a time without the audit log, are gaps', a
 
   log = await servers.restart(log, 'm1', { hasRunBefore: true });
   assert.deepEqual(servers.causes(log), []);
-  await markUnrecorded(log.store.directory, clock.nowMs());
+  markUnrecorded(log.store.directory, clock.nowMs());
   log = await servers.restart(log, 'm1', { hasRunBefore: true });
   assert.deepEqual(servers.causes(log), ['unrecorded']);
 });

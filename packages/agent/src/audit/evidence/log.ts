@@ -1,29 +1,23 @@
 // SPDX-License-Identifier: MPL-2.0
 // A server's part of the cluster's audit log: it writes its own events, and keeps the log within its retention.
 
-import { existsSync } from 'node:fs';
-import { readFile, rm } from 'node:fs/promises';
+import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import {
-  type Conditions,
-  fileSystemUsage,
-  hourMs,
-  SerialQueue,
-  type Startable,
-  type Timer,
-  writeFileAtomic,
-} from '#base';
+import { type Conditions, fileSystemUsage, hourMs, SerialQueue, type Startable, type Timer } from '#base';
 import type { AuditLogDependencies } from '../audit-log.ts';
 import { SinkQueue } from '../sinks/sink-queue.ts';
-import { type Gap, gapsOf } from './coverage.ts';
+import { type Gap, gapsOf, unwrittenText } from './coverage.ts';
 import { dueToDrop, retentionCondition, retentionWarning } from './retention.ts';
 import { EvidenceStore } from './store.ts';
 import { SegmentWriter, type WriterOptions } from './writer.ts';
 
 /** The directory of the cluster's audit log in a server's directory. */
 export const evidenceDirectory = 'audit';
-/** The file that holds the time since which nothing was recorded, until a segment says so. */
-const unrecordedFile = 'unrecorded-since';
+/**
+ * Begins the name of a file that says since when events may be missing, until a segment says so. The file is empty, so that
+ * it can be made on a full disk.
+ */
+const markerPrefix = 'unrecorded-since-';
 /** The part of its file system that the log may use by default. */
 const defaultDiskShare = 0.1;
 /** Number of appends after which the retention is checked, besides every hour. */
@@ -41,11 +35,14 @@ export interface EvidenceLogOptions extends WriterOptions {
   readonly hasRunBefore: boolean;
 }
 
-/** Notes in a log's directory, if there is one, that events from a time on are not recorded. An earlier note stays. */
-export async function markUnrecorded(directory: string, sinceMs: number): Promise<void> {
-  const path = join(directory, unrecordedFile);
-  if (existsSync(directory) && !existsSync(path)) await writeFileAtomic(path, `${Math.floor(sinceMs)}\n`);
+/** Notes in a log's directory, if there is one, that events from a time on are not recorded. */
+export function markUnrecorded(directory: string, sinceMs: number): void {
+  if (existsSync(directory))
+    writeFileSync(join(directory, `${markerPrefix}${Math.floor(sinceMs)}`), '', { mode: 0o600 });
 }
+
+const markersIn = (directory: string): string[] =>
+  readdirSync(directory).filter((name) => name.startsWith(markerPrefix));
 
 /** Writes a server's events to its store, and deletes the segments that are due. */
 export class EvidenceLog implements Startable {
@@ -56,6 +53,8 @@ export class EvidenceLog implements Startable {
   readonly #queue: SinkQueue;
   readonly #checks = new SerialQueue();
   #checkedVersion = 0;
+  /** Since when writes fail, in Unix milliseconds. */
+  #failingSinceMs: number | undefined;
   #timer: Timer | undefined;
 
   constructor(options: EvidenceLogOptions, deps: AuditLogDependencies & { readonly conditions: Conditions }) {
@@ -63,7 +62,12 @@ export class EvidenceLog implements Startable {
     this.#deps = deps;
     this.store = new EvidenceStore(options.directory, deps);
     this.#writer = new SegmentWriter(options, { ...deps, store: this.store });
-    this.#queue = new SinkQueue(options, { ...deps, sink: this.#writer });
+    this.#queue = new SinkQueue(options, {
+      ...deps,
+      sink: this.#writer,
+      onFailure: () => this.#onFailure(),
+      onRecovery: (lost) => this.#onRecovery(lost),
+    });
   }
 
   async start(): Promise<void> {
@@ -71,16 +75,11 @@ export class EvidenceLog implements Startable {
     const isLate = hasRunBefore && !existsSync(directory);
     await this.store.scan();
     await this.#writer.open();
-    if (isLate) await markUnrecorded(directory, 0);
+    if (isLate) markUnrecorded(directory, 0);
 
-    const marker = join(directory, unrecordedFile);
-    if (existsSync(marker))
-      this.#writer.note({ unrecorded: { since_ms: Number(await readFile(marker, 'utf8')) || 0 } });
-    // The first segment shows the other servers that this one records, and links to its last run.
-    await this.#queue.record(this.#ownEvent('running'), true).then(
-      () => rm(marker, { force: true }),
-      () => {},
-    );
+    const times = markersIn(directory).map((name) => Number(name.slice(markerPrefix.length)) || 0);
+    if (times.length > 0) this.#writer.note({ unrecorded: { since_ms: Math.min(...times) } });
+    await this.#beginSegment();
     await this.checkRetention();
     this.#timer = this.#deps.clock.every(hourMs, () => void this.checkRetention(), { unref: true });
   }
@@ -102,13 +101,18 @@ export class EvidenceLog implements Startable {
     return Math.max(this.#deps.clock.nowMs() - retentionMs, this.#writer.dropped?.until_ms ?? 0);
   }
 
+  /** The events that this server holds in memory, or has dropped, because it can't write them. */
+  get unwritten(): Gap | undefined {
+    const sinceMs = this.#failingSinceMs;
+    if (sinceMs === undefined) return undefined;
+    const period = { sinceMs, untilMs: this.#deps.clock.nowMs() };
+    return { ...period, server: this.#options.agent, cause: 'unrecorded', text: unwrittenText };
+  }
+
   /** The periods that this server's copy lacks. */
   get gaps(): Gap[] {
-    return gapsOf({
-      segments: this.store.segments,
-      dropped: this.#writer.dropped,
-      expiredMs: this.expiredMs,
-    });
+    const copy = { segments: this.store.segments, dropped: this.#writer.dropped, expiredMs: this.expiredMs };
+    return [...gapsOf(copy), ...(this.unwritten ? [this.unwritten] : [])];
   }
 
   /** @throws AppError `unavailable` if calls must be rejected, because events can't be written */
@@ -160,14 +164,51 @@ export class EvidenceLog implements Startable {
       nowMs,
     );
     if (!dropped) return;
-    // The signed note comes first, so that the gap is never unexplained.
+    // The signed note comes first, so that the gap is never unexplained. On a full disk, it has to follow.
     const due = this.store.segments.filter(({ endMs }) => endMs <= dropped.until_ms);
     this.#writer.note({ dropped });
-    await this.#queue.record(this.#ownEvent('dropped'), true);
+    await this.#beginSegment();
     for (const { start } of due) await this.store.remove(start.name);
   }
 
-  #ownEvent(type: string): string {
-    return `{"created_at":"${this.#deps.clock.nowIso()}","event_type":"${type}"`;
+  /** Has the writer state its notes. That segment also shows the other servers that this one records. Never rejects. */
+  async #beginSegment(): Promise<void> {
+    const line = `{"created_at":"${this.#deps.clock.nowIso()}","event_type":"running"`;
+    await this.#queue.record(line, true).then(
+      () => this.#onDisk(() => this.#clearMarkers()),
+      () => {},
+    );
+  }
+
+  /** If the server stops before it can write again, the next run must know that events are lost. */
+  #onFailure(): void {
+    const { clock, onFailure } = this.#deps;
+    const sinceMs = this.#writer.lastMs ?? clock.nowMs();
+    this.#failingSinceMs ??= sinceMs;
+    this.#onDisk(() => markUnrecorded(this.#options.directory, sinceMs));
+    onFailure?.();
+  }
+
+  #onRecovery(lost: number): void {
+    const unrecorded = { since_ms: this.#failingSinceMs ?? 0 };
+    this.#failingSinceMs = undefined;
+    if (lost > 0) {
+      this.#writer.note({ unrecorded });
+      void this.#beginSegment();
+    } else this.#onDisk(() => this.#clearMarkers());
+  }
+
+  #clearMarkers(): void {
+    const { directory } = this.#options;
+    if (this.#failingSinceMs === undefined)
+      for (const name of markersIn(directory)) rmSync(join(directory, name));
+  }
+
+  #onDisk(work: () => void): void {
+    try {
+      work();
+    } catch (error) {
+      this.#deps.log.warn("the audit log's note of missing events was not updated", { error });
+    }
   }
 }

@@ -112,6 +112,11 @@ test('routine reads make two lines a day for each permission that a caller uses'
 test("a program's writes of one key are counted like repeated reads", () => {
   const { evidence, written, repeat, total } = recorder();
   repeat(360, () => ({ operation: 'kv.put', object: 'service/leader' }));
+  repeat(360, (at) => ({
+    operation: 'variable.put',
+    detail: `index ${at}`,
+    caller: { ...alice, isTask: true },
+  }));
   evidence.stop();
-  assert.deepEqual([written.length, total()], [11, 360]);
+  assert.deepEqual([written.length, total()], [22, 720]);
 });

@@ -6,6 +6,8 @@ import type { EvidenceRecorder } from '../auditor.ts';
 import { type AuditedCall, type Decision, isRefusal } from '../call.ts';
 import { Repeats } from './repeats.ts';
 
+/** For how many milliseconds repeats are counted before their number is written. */
+export const countingMs = { events: hourMs, routineReads: dayMs } as const;
 /** Number of identical secret reads, failures or writes of programs that are recorded one by one in an hour. */
 const maxRecordedRepeats = 10;
 /** Maximum number of one caller's denials, or failures, of one kind that are recorded with their particulars in an hour. */
@@ -43,8 +45,8 @@ export class Evidence implements EvidenceRecorder {
   constructor(output: EvidenceOutput, clock: Clock) {
     const write = (decision: Decision): void => void output.write(decision, false);
     this.#output = output;
-    this.#repeats = new Repeats({ periodMs: hourMs, recorded: maxRecordedRepeats }, clock, write);
-    this.#reads = new Repeats({ periodMs: dayMs, recorded: 1 }, clock, write);
+    this.#repeats = new Repeats({ periodMs: countingMs.events, recorded: maxRecordedRepeats }, clock, write);
+    this.#reads = new Repeats({ periodMs: countingMs.routineReads, recorded: 1 }, clock, write);
   }
 
   admit({ kind, weight }: Pick<AuditedCall, 'kind' | 'weight'>): void {
@@ -79,7 +81,9 @@ export class Evidence implements EvidenceRecorder {
     if (outcome.failure !== undefined)
       return this.#repeats.isNew(decision, accessorId || name ? maxRecordedRefusals : maxAnonymousRefusals);
     if (call.kind === 'secret' && isTask) return this.#isNewToTask(call);
-    return call.kind === 'secret' || isWriteOfProgram(call) ? this.#repeats.isNew(decision) : true;
+    if (call.kind === 'secret') return this.#repeats.isNew(decision);
+    // Each write has a new index as its detail.
+    return !isWriteOfProgram(call) || this.#repeats.isNew({ call: { ...call, detail: undefined }, outcome });
   }
 
   /** A template watches its secrets for as long as its task runs, so only a new version is news. */

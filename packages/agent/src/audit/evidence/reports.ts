@@ -122,7 +122,7 @@ export function reportedDecision(event: AuditEvent, relay: string): Decision {
       detail: event.Detail,
       verb: event.Verb ?? '',
       endpoint: event.Endpoint ?? '',
-      caller: { accessorId: AccessorID, name, address, certificate, relay },
+      caller: { accessorId: AccessorID, name, users: event.Users ?? undefined, address, certificate, relay },
     },
     outcome: {
       status: event.Status,

@@ -3,9 +3,10 @@
 // finds a period by bisection, and it holds one block of each segment that overlaps the current time.
 
 import type { AuditEvent } from '@serai/api';
-import { AppError, type Clock } from '#base';
+import { AppError, type Clock, minuteMs } from '#base';
 import { lineFilter, matcher, type SearchCriteria } from '../reading/criteria.ts';
 import { readEvent } from '../reading/event.ts';
+import { countingMs } from './recorder.ts';
 import { type Segment, timeOfLine } from './segment.ts';
 import { type EvidenceStore, maxBlockBytes } from './store.ts';
 
@@ -193,7 +194,12 @@ export async function searchEvidence(
   { size, isForward, token, clock }: PageRequest & { readonly clock: Clock },
 ): Promise<{ readonly events: AuditEvent[]; readonly nextToken: string }> {
   const resumed = token === '' ? undefined : positionOf(token);
-  const period = { sinceMs: criteria.sinceMs ?? 0, untilMs: Math.min(criteria.untilMs ?? lastMs, lastMs) };
+  // A count of the period's repeats is written after it.
+  const lateMs = minuteMs + (criteria.kinds?.includes('read') ? countingMs.routineReads : countingMs.events);
+  const period = {
+    sinceMs: criteria.sinceMs ?? 0,
+    untilMs: Math.min((criteria.untilMs ?? lastMs) + lateMs, lastMs),
+  };
   if (resumed) period[isForward ? 'sinceMs' : 'untilMs'] = Date.parse(resumed.time);
   const end = new Date(isForward ? period.untilMs : period.sinceMs).toISOString();
   const direction = isForward ? 1 : -1;

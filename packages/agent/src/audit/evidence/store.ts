@@ -96,7 +96,11 @@ export class EvidenceStore {
       }
       // An earlier write may have failed half way.
       if (size > offset) await file.truncate(offset);
-      await file.appendFile(text);
+      await file.appendFile(text).catch(async (error: unknown) => {
+        // Each attempt to begin a segment takes a new name.
+        if (offset === 0) await rm(join(this.directory, name), { force: true });
+        throw error;
+      });
 
       this.#segments.set(name, after);
       this.#versions.set(name, ++this.#version);

@@ -60,6 +60,11 @@ export class SegmentWriter implements Sink {
     return this.#notes.dropped;
   }
 
+  /** The time of the last line that this server has written, in Unix milliseconds. */
+  get lastMs(): number | undefined {
+    return this.#last?.endMs;
+  }
+
   /** Call it after the store's first scan. */
   async open(): Promise<void> {
     const privateKey = await loadSigningKey(this.#options.keyDirectory);

@@ -57,7 +57,7 @@ function objectNames({ Object: object, ObjectName, Job, Namespace }: AuditEvent)
 function mentions(event: AuditEvent, text: string): boolean {
   const { Operation, TokenName, AccessorID, Address, Program, Detail, DeniedBy } = event;
   const parts = [Operation, TokenName, AccessorID, Address, Program, Detail, DeniedBy, ...objectNames(event)];
-  return parts.some((part) => part?.toLowerCase().includes(text));
+  return [...parts, ...(event.Users ?? [])].some((part) => part?.toLowerCase().includes(text));
 }
 
 /** Returns a predicate that tests whether an event matches the criteria. */
@@ -68,13 +68,13 @@ export function matcher(criteria: SearchCriteria): (event: AuditEvent) => boolea
   );
   const text = criteria.text?.toLowerCase();
   return (event) => {
-    const atMs = Date.parse(event.Time);
-    if (atMs < sinceMs || atMs > untilMs) return false;
+    // A count stands for all the time since its first repeat.
+    if (Date.parse(event.Time) < sinceMs || Date.parse(event.Since ?? event.Time) > untilMs) return false;
     if (kinds.length === 0 ? isRoutineRead(event) : !kinds.includes(event.Kind)) return false;
     if (accessor && !event.AccessorID.startsWith(accessor)) return false;
     if (operation && !operation(event.Operation) && !operation(jobEffectOf(event.Operation) ?? ''))
       return false;
-    if (user && !user(event.TokenName)) return false;
+    if (user && ![event.TokenName, ...(event.Users ?? [])].some(user)) return false;
     if (object && !objectNames(event).some(object)) return false;
     if (namespace && event.Namespace !== namespace) return false;
     if (text && !mentions(event, text)) return false;

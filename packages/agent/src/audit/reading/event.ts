@@ -62,6 +62,7 @@ export function readEvent(line: string, Agent = ''): AuditEvent | undefined {
     Detail: textOf(action['detail']),
     AccessorID: textOf(auth['accessor_id']),
     TokenName: textOf(auth['name']),
+    Users: textsOf(auth['users']),
     Address: request.request_meta.remote_address,
     Certificate: textOf(auth['certificate']),
     Verb: request.operation,

@@ -28,6 +28,8 @@ export interface SinkQueueDependencies {
   readonly metrics: Metrics;
   /** Called when writes start to fail. */
   readonly onFailure?: () => void;
+  /** Called when writes work again, with the number of lines that were dropped in the meantime. */
+  readonly onRecovery?: (lost: number) => void;
 }
 
 interface Waiter {
@@ -202,6 +204,7 @@ export class SinkQueue {
     this.#reason = undefined;
     const { sink, log } = this.#dependencies;
     log.info('audit log written again', { sink: sink.name, lines_lost: this.#lost });
+    this.#dependencies.onRecovery?.(this.#lost);
     this.#lost = 0;
   }
 }

@@ -39,6 +39,7 @@ export function auditedCall(parts: AuditedRequest, identity: Identity): AuditedC
     caller: {
       accessorId: identity.accessorId,
       name: identity.name,
+      users: identity.users,
       policies: identity.policies,
       roles: identity.roles,
       management: identity.management,

@@ -67,7 +67,7 @@ export async function admitSpecification(
   const verdict = await runCooperatively(
     runRules(context, job, await aboutSubmitted(context, { submitted, job, submitter })),
   );
-  throwIfRejected(verdict);
+  throwIfRejected(verdict, job);
   return { job, warnings: verdict.warnings };
 }
 
@@ -81,9 +81,10 @@ export async function checkJob(
   if (tooLong !== undefined) return { errors: [tooLong], warnings: [] };
   await runCooperatively(checkJobSize(submitted));
   const job = await withJobDefaults(context, submitted, submitter);
-  return await runCooperatively(
+  const { errors, warnings } = await runCooperatively(
     runRules(context, job, await aboutSubmitted(context, { submitted, job, submitter })),
   );
+  return { errors, warnings };
 }
 
 async function aboutSubmitted(
@@ -105,7 +106,7 @@ export function admitDerivedJob(
   tx: StateReader,
   { job, ...about }: { readonly job: Job } & Omit<RuleInput, 'state' | 'copy'>,
 ): void {
-  throwIfRejected(runToCompletion(runRules(context, job, { ...about, state: () => tx, copy: true })));
+  throwIfRejected(runToCompletion(runRules(context, job, { ...about, state: () => tx, copy: true })), job);
 }
 
 /** Returns the errors and warnings that admission would have for a job that is already stored in `state`. */
@@ -207,9 +208,10 @@ function isWork(asked: AdmissionResult | SlicedWork<AdmissionResult>): asked is 
   return Symbol.iterator in asked;
 }
 
-function throwIfRejected({ errors, deniedBy, standaloneError = false }: Verdict): void {
+function throwIfRejected({ errors, deniedBy, standaloneError = false }: Verdict, job: Job): void {
   if (errors.length === 0) return;
-  const refusal = deniedBy.length > 0 ? refusedBy(deniedBy.join(', ')) : {};
+  const refusal =
+    deniedBy.length > 0 ? refusedBy(deniedBy.join(', '), { object: job.ID, namespace: job.Namespace }) : {};
   if (standaloneError) throw new AppError('invalid', errors.join('; '), refusal);
   throw new AppError('invalid', formatErrors(errors), { ...refusal, status: 500 });
 }

@@ -2,6 +2,7 @@
 // Compares a source's objects with the state, and returns the steps that make them match. It changes nothing.
 
 import type { ApplyObject, ApplyRequest, UndeployedJob } from '@serai/api';
+import { type RefusedJob, refusedJobsOf } from '#audit';
 import { AppError } from '#base';
 import { isPartlyInEffect } from '#model';
 import { type AppliedObjectRow, appliedObjectId, appliedObjectKey, type StateReader } from '#state';
@@ -63,6 +64,7 @@ export interface ApplyPlan {
 /** Collects the errors of all files. A denial ends the plan at once. */
 class Problems {
   readonly #errors: string[] = [];
+  readonly #refusedJobs: RefusedJob[] = [];
 
   async attempt(path: string, work: () => unknown): Promise<void> {
     // A large directory must not hold up other requests.
@@ -77,6 +79,7 @@ class Problems {
           `Permission denied: ${path}: ${message.replace(/^Permission denied$/, 'needs permissions for its volumes or plugin')}`,
           { cause: error, context },
         );
+      this.#refusedJobs.push(...refusedJobsOf(error));
       this.#errors.push(`${path}: ${message.trim()}`);
       if (this.#errors.length >= maxErrorsShown) this.throwIfAny();
     }
@@ -88,7 +91,9 @@ class Problems {
     const held = steps.flatMap(({ Action, Path, Details }) =>
       Action === 'hold' ? `${Path} is held: ${Details?.[0]}` : [],
     );
-    throw new AppError('invalid', [...held, ...this.#errors].join('\n'));
+    throw new AppError('invalid', [...held, ...this.#errors].join('\n'), {
+      context: { refusedJobs: this.#refusedJobs },
+    });
   }
 }
 

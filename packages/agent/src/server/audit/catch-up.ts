@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Brings this server's copy of the audit log up to date before it answers, and finds out what the answer lacks.
 
-import type { EvidenceLog, Gap } from '#audit';
+import { type EvidenceLog, type Gap, unwrittenText } from '#audit';
 import { AppError } from '#base';
 import { deadline } from '#rpc';
 import type { Peer } from '../cluster/peers.ts';
@@ -44,7 +44,7 @@ export function otherServers(context: AuditContext): OtherServer[] {
 export function silenceText({ peer }: OtherServer, error: unknown): string {
   if (!peer) return 'the server is down. If it is gone for good, remove it with "serai node remove"';
   const { code, message } = AppError.from(error);
-  if (code === 'unsupported') return 'the server runs 0.6.0, or its audit log is disabled';
+  if (code === 'unsupported') return 'the server is not upgraded yet, or its audit log is disabled';
   return code === 'timeout' ? 'the server did not respond in time, or is still being copied' : message;
 }
 
@@ -72,8 +72,8 @@ export async function catchUp(context: AuditContext, flush: Flush, signal: Abort
     if (!server.peer) return [gapOf(server)];
     const limit = deadline(clock, { signal, timeoutMs: catchUpTimeoutMs }, 'copying the audit log');
     try {
-      await auditReplica.copyFrom(server.peer, request, limit.signal);
-      return [];
+      const { IsBehind } = await auditReplica.copyFrom(server.peer, request, limit.signal);
+      return IsBehind ? [{ ...gapOf(server), cause: 'unrecorded', text: unwrittenText }] : [];
     } catch (error) {
       return [gapOf(server, limit.signal.aborted ? limit.signal.reason : error)];
     } finally {

@@ -3,7 +3,16 @@
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { type ACLTokenResponse, type AuditEvent, auditOutcomeOf } from '@serai/api';
+import {
+  type ACLTokenResponse,
+  type AuditEvent,
+  auditActorOf,
+  auditOutcomeOf,
+  Deployment,
+  make,
+  Txn_Apply,
+  TxnOp,
+} from '@serai/api';
 import { matcher, type SearchCriteria } from '#audit';
 import { aclCluster, mockJob, RecordedEvidence, VirtualClock } from '#testing';
 
@@ -117,6 +126,81 @@ test("a secret's read is one event with its namespace and address, and no event 
     ],
   );
   assert.doesNotMatch(JSON.stringify(serverEvidence.events), new RegExp(`canary|${root}`));
+});
+
+test('each job that a policy refuses in an apply is a denial, and an apply is no event beside its steps', async (t) => {
+  const { ask, asRoot, root, search } = await audited(t);
+  const rule = {
+    Scope: 'submit-job',
+    EnforcementLevel: 'hard-mandatory',
+    Policy: 'main = rule { job.id == "web" }',
+  };
+  await asRoot('PUT /v1/sentinel/policy/only-web', { Name: 'only-web', ...rule });
+  const apply = async (...ids: string[]): Promise<number> => {
+    const Objects = ids.map((ID) => ({ Kind: 'job', Path: `${ID}.hcl`, Spec: mockJob({ ID }) }));
+    return (await ask(root, 'PUT /v1/apply', { Source: 'laptop', Objects })).status;
+  };
+  assert.deepEqual(
+    [await apply('web', 'bad', 'worse'), await apply('web'), await apply('web')],
+    [400, 200, 200],
+  );
+  assert.deepEqual(
+    search({ kinds: ['change'] })
+      .slice(1)
+      .map((each) => `${each.Operation} ${each.Object} ${auditOutcomeOf(each)} ${each.DeniedBy}`),
+    [
+      'job.register bad denied Sentinel policy only-web (hard-mandatory)',
+      'job.register worse denied Sentinel policy only-web (hard-mandatory)',
+      'apply.run laptop failed ',
+      'job.register web ok ',
+    ],
+  );
+});
+
+test('a write whose reply holds the stored items is also a read of the secret', async (t) => {
+  const { ask, asRoot, root, search } = await audited(t);
+  await asRoot('PUT /v1/var/db', { Items: { password: 'canary' } });
+  assert.deepEqual(search({ kinds: ['secret'] }), []);
+  assert.match((await ask(root, 'PUT /v1/var/db?cas=0', { Items: { a: 'b' } })).text, /canary/);
+  assert.match((await ask(root, 'PUT /v1/var/db?lock-acquire', { Lock: { TTL: '15s' } })).text, /canary/);
+  assert.equal(search({ kinds: ['secret'], operation: 'variable.get', object: 'db' }).length, 2);
+});
+
+test("an action on a deployment is found by its job's name", async (t) => {
+  const { cluster, asRoot, root, search } = await audited(t);
+  const deployment = make(Deployment, { ID: 'd1', Namespace: 'default', JobID: 'web', Status: 'running' });
+  await cluster.register(mockJob({ ID: 'web' }), { AuthToken: root });
+  await cluster.server.context.writes.write('test', (tx) => tx.put('deployments', deployment));
+  await asRoot('PUT /v1/deployment/pause/d1', { DeploymentID: 'd1', Pause: true });
+  assert.equal(search({ operation: 'job.*', object: 'web' }).at(-1)?.Operation, 'deployment.pause');
+});
+
+test('a Consul transaction names its keys, and is denied or failed if it is not applied', async (t) => {
+  const { cluster, root, search } = await audited(t);
+  const run = (AuthToken: string, Verb: string) =>
+    cluster.call(Txn_Apply, {
+      AuthToken,
+      Ops: [make(TxnOp, { KV: { Verb, Key: 'app/a', Value: null, Flags: 0, Index: 7, Session: '' } })],
+    });
+  for (const verb of ['set', 'cas', 'get']) await run(root, verb);
+  await run('', 'set');
+  assert.deepEqual(
+    search({ object: 'app/a' }).map((each) => auditOutcomeOf(each)),
+    ['ok', 'failed', 'denied'],
+  );
+});
+
+test("a person is found by the names of their login, whatever their token's name is", async (t) => {
+  const { cluster, ask, asRoot, token, search } = await audited(t);
+  const { AccessorID, SecretID } = await token('OIDC-company', 'none');
+  await cluster.server.context.writes.write('test', (tx) => {
+    const Login = { Method: 'company', Rules: [], Users: ['8f1c', 'sam@example.com'] };
+    tx.put('aclTokens', { ...(tx.get('aclTokens', AccessorID) ?? assert.fail()), Login });
+  });
+  await ask(SecretID, 'GET /v1/var/db');
+  await asRoot(`DELETE /v1/acl/token/${AccessorID}`);
+  assert.deepEqual(search({ user: 'sam@example.com' }).map(auditActorOf), ['sam@example.com']);
+  assert.equal(search({ object: 'sam@example.com' })[0]?.Operation, 'token.delete');
 });
 
 test('only a management token may search or verify the audit log', async (t) => {

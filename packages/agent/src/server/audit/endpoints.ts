@@ -20,6 +20,7 @@ import {
   searchEvidence,
 } from '#audit';
 import { Notifier } from '#base';
+import { aclToken, usersOf } from '#state';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
 import { queryMetaAt } from '../core/query.ts';
 import { catchUp, evidenceLogOf } from './catch-up.ts';
@@ -53,19 +54,26 @@ export function auditEndpoints(context: AuditContext): readonly Endpoint[] {
     endpoint(Audit_ReadFile, async ({ Name, Offset }) => ({
       Lines: await evidenceLogOf(context).store.readSigned(Name, Offset),
     })),
-    endpoint(Audit_Report, ({ NodeID, Events }) => {
-      const relay = context.store.snapshot().node(NodeID)?.Name || NodeID;
-      context.serverEvidence?.requireWritable();
-      for (const event of (Events ?? []).slice(0, maxReportedEvents)) {
-        const { call, ...rest } = reportedDecision(event, relay);
-        void context.serverEvidence?.write(
-          { ...rest, call: { ...call, object: call.object || relay } },
-          false,
-        );
-      }
+    endpoint(Audit_Report, (args) => {
+      recordReport(context, args);
       return { Index: context.store.index };
     }),
   ];
+}
+
+/** Records a client's events, with what only the servers know: its name, and the people behind the tokens. */
+function recordReport(
+  { store, serverEvidence }: AuditContext,
+  { NodeID, Events }: Args<typeof Audit_Report>,
+): void {
+  const state = store.snapshot();
+  const relay = state.node(NodeID)?.Name || NodeID;
+  serverEvidence?.requireWritable();
+  for (const event of (Events ?? []).slice(0, maxReportedEvents)) {
+    const token = aclToken(state, event.AccessorID);
+    const known = { ...event, Object: event.Object || relay, Users: token ? usersOf(token) : null };
+    void serverEvidence?.write(reportedDecision(known, relay), false);
+  }
 }
 
 function criteriaOf(args: Args<typeof Audit_Search>): SearchCriteria {
@@ -113,11 +121,16 @@ async function listFiles(
 ): Promise<Reply<typeof Audit_ListFiles>> {
   const { store } = evidenceLogOf(context);
   if (Flush) await context.serverEvidence?.flush({ reads: FlushReads });
+  const { unwritten } = evidenceLogOf(context);
   const [ofRun, count] = After.split(' ');
   const known = ofRun === run ? Number(count) : -1;
   if (Wait && known === store.version) {
     const until = { clock: context.clock, signal: AbortSignal.any([signal, context.stopping]) };
     await Notifier.anyWithin([store.changed], listWaitMs, until);
   }
-  return { Files: store.grownSince(known).map(endOf), Version: `${run} ${store.version}` };
+  return {
+    Files: store.grownSince(known).map(endOf),
+    Version: `${run} ${store.version}`,
+    IsBehind: unwritten !== undefined,
+  };
 }

@@ -2,7 +2,7 @@
 // Copies the other servers' segments of the audit log as they are written. Any server can supply any segment, so the
 // events of a lost server reach its replacement.
 
-import { Audit_ListFiles, Audit_ReadFile, make, type RequestOf } from '@serai/api';
+import { Audit_ListFiles, Audit_ReadFile, make, type ReplyOf, type RequestOf } from '@serai/api';
 import type { EvidenceLog, SegmentEnd } from '#audit';
 import { AppError, type Clock, type Logger, minuteMs, type Startable, TaskSet } from '#base';
 import type { Peer, Peers } from '../cluster/peers.ts';
@@ -55,15 +55,19 @@ export class AuditReplica implements Startable {
     await this.#tasks.stop();
   }
 
-  /** Copies what a server has and this one lacks. Returns the version of its list. */
-  async copyFrom(peer: Peer, request: ListRequest, signal: AbortSignal): Promise<string> {
+  /** Copies what a server has and this one lacks. Returns its list. */
+  async copyFrom(
+    peer: Peer,
+    request: ListRequest,
+    signal: AbortSignal,
+  ): Promise<ReplyOf<typeof Audit_ListFiles>> {
     const { calls, region } = this.#deps;
     const args = make(Audit_ListFiles.request, { ...request, Region: region });
     const timeoutMs = copyTimeoutMs + (request.Wait ? listWaitMs : 0);
-    const { Files, Version } = await calls.to(peer).call(Audit_ListFiles, args, { signal, timeoutMs });
+    const list = await calls.to(peer).call(Audit_ListFiles, args, { signal, timeoutMs });
     // One damaged file must not keep the others from being copied.
     let damage: unknown;
-    for (const file of (Files ?? []).toSorted((a, b) => b.EndMs - a.EndMs))
+    for (const file of (list.Files ?? []).toSorted((a, b) => b.EndMs - a.EndMs))
       await this.#copyFile(peer, file, signal).catch((error: unknown) => {
         if (AppError.from(error).code !== 'invalid') throw error;
         const cause = AppError.from(error).message;
@@ -73,7 +77,7 @@ export class AuditReplica implements Startable {
         );
       });
     if (damage) throw damage;
-    return Version;
+    return list;
   }
 
   async #copyFile(peer: Peer, { Name, Size, EndMs }: SegmentEnd, signal: AbortSignal): Promise<void> {
@@ -108,7 +112,7 @@ export class AuditReplica implements Startable {
     let pauseMs = copyPauseMs;
     for (let peer = find(); peer; peer = find()) {
       try {
-        After = await this.copyFrom(peer, { After, Wait: true }, signal);
+        After = (await this.copyFrom(peer, { After, Wait: true }, signal)).Version;
         pauseMs = copyPauseMs;
       } catch (error) {
         signal.throwIfAborted();

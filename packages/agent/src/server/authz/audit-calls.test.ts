@@ -2,7 +2,14 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Allocations_Exec, CallSource, Job_Register, make, Variables_Read } from '@serai/api';
+import {
+  Allocations_Exec,
+  Backup_Download,
+  CallSource,
+  Job_Register,
+  make,
+  Variables_Read,
+} from '@serai/api';
 import { managementAcl } from '#acl';
 import type { AuditedCall, AuditedOutcome, Auditor, Decision } from '#audit';
 import { AppError } from '#base';
@@ -126,6 +133,21 @@ test("an in-process call is evidence, and goes to the agent's sinks unless its l
 
   await withAudit(auditor, { ...call, rpc }, async () => {});
   assert.deepEqual([auditor.calls.length, auditor.decisions.length], [1, 2]);
+});
+
+test('a download is a read of secrets from its first frame, even if it breaks off', async () => {
+  const auditor = new FakeAuditor();
+  const download = { ...call, method: Backup_Download, args: { VolumeID: 'v1' } };
+  await assert.rejects(
+    withAudit(auditor, download, async (_, running) => {
+      await running();
+      throw new AppError('canceled', 'the caller is gone');
+    }),
+  );
+  assert.deepEqual(
+    auditor.decisions.map((each) => [each.call.kind, each.call.object, each.outcome.failure]),
+    [['secret', 'v1', undefined]],
+  );
 });
 
 test('only an agent can say where a call came from, and is then named beside it', () => {

@@ -2,7 +2,16 @@
 // Records the calls that a server authorizes. Each is one event of the cluster's audit log, on whichever path it came. A
 // call that no listener of this agent has seen also goes to the agent's own sinks.
 
-import { ACL_Authorize, CallSource, CatalogACL_Rights, make, requirementText } from '@serai/api';
+import {
+  ACL_Authorize,
+  CallSource,
+  CatalogACL_Rights,
+  Join_Claim,
+  Join_Rejoin,
+  make,
+  Pki_Renew,
+  requirementText,
+} from '@serai/api';
 import {
   type AuditedCall,
   type AuditedCaller,
@@ -13,14 +22,16 @@ import {
   isRefusal,
   namespaceOfRights,
   operationOfCall,
+  refusedJobsOf,
 } from '#audit';
 import { AppError } from '#base';
 import type { RpcContext } from '#rpc';
 import type { StateReader, StateStore } from '#state';
-import { subjectOf } from './audit-subjects.ts';
 import type { AccessGuard } from './guard.ts';
 import type { IncomingCall } from './incoming-call.ts';
 import { anonymousId, type Principal } from './principal.ts';
+import type { Subject } from './subjects/describer.ts';
+import { subjectOf } from './subjects/subject.ts';
 
 /** What a server records its calls with. */
 export interface AuditServices {
@@ -56,6 +67,16 @@ export function withSource<Args>(
   return { ...args, Via };
 }
 
+const enveloped = [Join_Claim, Join_Rejoin, Pki_Renew];
+
+/** Returns the call that another server has passed on in an envelope, which is the one to record. */
+function unwrapped(call: IncomingCall): IncomingCall {
+  const method = enveloped.find(({ access }) => access.envelope === call.method.name);
+  return method
+    ? { ...call, method, args: (call.args as { readonly Request?: object }).Request ?? {} }
+    : call;
+}
+
 /** The audit record of one RPC. */
 class CallAudit {
   readonly #services: AuditServices;
@@ -66,9 +87,9 @@ class CallAudit {
 
   constructor(services: AuditServices, incoming: IncomingCall, caller: Principal | undefined) {
     this.#services = services;
-    this.#incoming = incoming;
+    this.#incoming = unwrapped(incoming);
     this.#before = services.store.snapshot();
-    this.#plain = plainCall(incoming, caller);
+    this.#plain = plainCall(this.#incoming, caller);
   }
 
   /** Whether the agent's own sinks get the call. A listener has logged one that came with an HTTP request. */
@@ -85,7 +106,7 @@ class CallAudit {
   /** The call for the agent's own sinks, which show each hop as it arrived. */
   get arrival(): AuditedCall {
     const { method, rpc } = this.#incoming;
-    const call = method.access.audit === 'none' ? this.#plain : this.#described(undefined);
+    const call = method.access.audit === 'none' ? this.#plain : this.#described(this.#subject(undefined));
     const { accessorId, name, management } = call.caller;
     const caller = { accessorId, name, management, ...certificateOf(rpc), address: rpc.remoteAddress };
     return { ...call, entry: 'rpc', verb: 'RPC', endpoint: method.name, caller };
@@ -100,22 +121,51 @@ class CallAudit {
     // Agents' own calls, such as heartbeats, are not even counted.
     if (isRoutine && method.access.audit === 'none' && !sourceOf(args)?.Endpoint) return undefined;
 
-    const call = isRoutine ? this.#plain : this.#described(reply, outcome.rights);
-    const isLogin = call.kind === 'login' && !call.caller.accessorId && call.objectName;
-    const caller = isLogin ? { ...call.caller, accessorId: call.object, name: call.objectName } : call.caller;
-    return this.#services.evidence.record({ call: isLogin ? { ...call, caller } : call, outcome });
+    const { evidence } = this.#services;
+    if (isRoutine) return evidence.record({ call: this.#plain, outcome });
+
+    const { failure, secretRead, ...subject } = this.#subject(reply);
+    const call = this.#described(subject, outcome.rights);
+    const written = evidence.record({ call, outcome: failure ? { ...outcome, ...failure } : outcome });
+    return secretRead
+      ? evidence.record({ call: { ...call, kind: 'secret', ...secretRead }, outcome: { status: 200 } })
+      : written;
   }
 
-  #described(reply: unknown, rights: readonly string[] = []): AuditedCall {
+  /** Whether the call is decided before its first frame. A stream that writes is decided at its end. */
+  get isDecidedEarly(): boolean {
+    return ['read', 'secret', 'shell'].includes(this.#plain.kind);
+  }
+
+  /** Records the jobs that rules have refused within a call that stands for many, such as an apply. */
+  recordRefusedJobs(error: unknown): void {
+    for (const { deniedBy, ...job } of refusedJobsOf(error))
+      void this.#services.evidence.record({
+        call: {
+          ...this.#plain,
+          ...job,
+          operation: this.#plain.kind === 'read' ? 'job.plan' : 'job.register',
+        },
+        outcome: { status: 400, failure: 'denied', deniedBy },
+      });
+  }
+
+  #subject(reply: unknown): Subject {
     const { method, args } = this.#incoming;
-    const subject = subjectOf(method.name, { args, reply, before: this.#before });
-    const { namespace } = this.#plain;
+    const after = this.#services.store.snapshot();
+    return subjectOf(method.name, { args, reply, before: this.#before, after });
+  }
+
+  #described({ caller, ...subject }: Subject, rights: readonly string[] = []): AuditedCall {
+    const plain = this.#plain;
     return {
-      ...this.#plain,
+      ...plain,
       ...subject,
-      object: subject.object || sourceOf(args)?.Object || '',
+      caller: { ...plain.caller, ...caller },
+      object: subject.object || sourceOf(this.#incoming.args)?.Object || '',
       // The permission check saw the object's own namespace, as for a deployment that is named by its ID.
-      namespace: (namespace !== '*' && namespaceOfRights(rights)) || subject.namespace || namespace,
+      namespace:
+        (plain.namespace !== '*' && namespaceOfRights(rights)) || subject.namespace || plain.namespace,
     };
   }
 }
@@ -129,7 +179,7 @@ export async function withAudit<T, G extends Pick<AccessGuard, 'caller' | 'right
   call: IncomingCall & { readonly guard: G },
   run: (guard: G, running: () => Promise<void> | undefined) => Promise<T>,
 ): Promise<T> {
-  const { guard, method } = call;
+  const { guard } = call;
   const audit = new CallAudit(services, call, callerOf(guard));
   const record = audit.isLogged ? services.auditor.begin(audit.arrival) : undefined;
   const allowed = (): AuditedOutcome => ({ status: 200, rights: [...guard.rights] });
@@ -137,8 +187,7 @@ export async function withAudit<T, G extends Pick<AccessGuard, 'caller' | 'right
   const running = (): Promise<void> | undefined => {
     if (isRunning) return undefined;
     isRunning = true;
-    // A stream that writes is decided at its end.
-    return method.access.session || method.access.audit !== 'write' ? audit.decide(allowed()) : undefined;
+    return audit.isDecidedEarly ? audit.decide(allowed()) : undefined;
   };
   try {
     audit.admit();
@@ -153,6 +202,7 @@ export async function withAudit<T, G extends Pick<AccessGuard, 'caller' | 'right
     // A stream that loses its permission midway was still allowed, and has delivered data.
     const failed = { ...outcomeOf(error), rights: [...guard.rights] };
     const outcome = isRunning && failed.status === 403 ? allowed() : failed;
+    if (!isRefusal(outcome)) audit.recordRefusedJobs(error);
     void audit.decide(outcome)?.catch(() => {});
     record?.end(outcome);
     throw error;
@@ -194,10 +244,12 @@ function plainCall({ method, args, rpc }: IncomingCall, principal: Principal | u
   const { certificate, holder } = source
     ? { certificate: source.Certificate, holder: source.Holder }
     : certificateOf(rpc);
+  const { Commit } = args as { readonly Commit?: string };
   const { operation, kind } = operationOfCall(method, args, source?.Operation);
   const caller: AuditedCaller = {
     accessorId: known?.id ?? '',
     name: known?.name,
+    users: known?.users,
     management: known && (known.managesCatalog ?? known.acl.management),
     policies: known?.policies,
     roles: known?.roles,
@@ -216,7 +268,7 @@ function plainCall({ method, args, rpc }: IncomingCall, principal: Principal | u
     capability: requirementText(method.access.capability),
     object: '',
     namespace: (args as { readonly Namespace?: string }).Namespace || 'default',
-    commit: source?.Commit,
+    commit: source?.Commit || Commit,
     verb: source?.Verb || 'RPC',
     endpoint: source?.Endpoint || method.name,
     caller,

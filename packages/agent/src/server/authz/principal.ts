@@ -38,6 +38,8 @@ export interface Principal {
   readonly policies?: readonly string[];
   /** Set for Consul-style tokens only: whether one has the policy `global-management`. */
   readonly managesCatalog?: boolean;
+  /** Set for tokens only: the names of the person who has it. */
+  readonly users?: readonly string[];
   /** Role names. */
   readonly roles?: readonly string[];
   /** Whether the token is valid in all regions. */

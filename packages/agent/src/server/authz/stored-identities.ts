@@ -2,7 +2,7 @@
 // Resolves callers from the stored tokens, roles and policies.
 
 import { managementAcl } from '#acl';
-import { type AclTokenRow, aclTokenForSecret, rolesOf, type StateReader } from '#state';
+import { type AclTokenRow, aclTokenForSecret, rolesOf, type StateReader, usersOf } from '#state';
 import { AclCache } from './acl-cache.ts';
 import type { CallerLookup } from './authorizer.ts';
 import { anonymousCaller, type Principal } from './principal.ts';
@@ -56,6 +56,11 @@ function callerOf(state: StateReader, token: AclTokenRow, aclCache: AclCache): P
   const acl = token.Type === 'management' ? managementAcl : aclCache.of(state, policies);
   // An unparsable date counts as expired.
   const expiresMs = expires === null ? undefined : Date.parse(expires) || 0;
-  const shown = { policies, roles: roles.map(({ Name }) => Name), global: token.Global };
+  const shown = {
+    policies,
+    roles: roles.map(({ Name }) => Name),
+    global: token.Global,
+    users: usersOf(token),
+  };
   return { kind: 'token', id, name, acl, expiresMs, ...shown };
 }

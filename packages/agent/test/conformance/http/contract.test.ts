@@ -99,6 +99,8 @@ const ours = new Set([
   'GET /v1/operator/changes',
   'GET /v1/operator/features',
   'GET /v1/operator/calls',
+  'GET /v1/operator/calls/verify',
+  'GET /v1/volume/host/:x/seed',
   'GET /v1/acl/refusal/:x',
   // Added in Nomad 1.7.
   'GET /.well-known/jwks.json',

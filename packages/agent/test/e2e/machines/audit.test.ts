@@ -115,6 +115,12 @@ async function askQuestions(laptop: Place, accessor: string): Promise<void> {
   assert.deepEqual(await search(laptop, '-kind=access -object=alice', 'operation', 'detail'), [
     'token.create grants policy deployer',
   ]);
+  // The invitation was redeemed at a follower.
+  assert.deepEqual(await search(laptop, '-kind=access -object=auditor', 'operation', 'detail'), [
+    'pki.create-join-token grants management',
+    'join.claim grants management',
+  ]);
+  assert.ok((await search(laptop, '-kind=read -user=auditor', 'operation')).includes('audit.search'));
   const policy = await ok(laptop, `serai acl policy generate -token=${accessor}`);
   assert.match(policy, /namespace "red".*alloc-exec.*path "nomad\/jobs\/web"/s);
   assert.doesNotMatch(policy, /blue/);

@@ -1,15 +1,17 @@
 // SPDX-License-Identifier: MPL-2.0
 // The table of audit events.
 
-import { type AuditEvent, auditOutcomeOf } from '@serai/api';
+import { type AuditEvent, auditActorOf, auditOutcomeOf } from '@serai/api';
 import type { JSX } from 'preact';
 import { setQuery } from '../../app/index.ts';
 import { Badge, type Column, parseTimestamp, Table, Time } from '../../design/index.ts';
 import { isNamespacedKind, shortId } from '../../objects/index.ts';
 import { auditStrings as strings } from '../../strings/security.ts';
 
-function actorName({ TokenName, AccessorID }: AuditEvent): string {
-  return TokenName || (AccessorID === 'anonymous' ? strings.anonymous : shortId(AccessorID));
+function actorName(event: AuditEvent): string {
+  return (
+    auditActorOf(event) || (event.AccessorID === 'anonymous' ? strings.anonymous : shortId(event.AccessorID))
+  );
 }
 
 function ObjectCell({ event }: { readonly event: AuditEvent }): JSX.Element {

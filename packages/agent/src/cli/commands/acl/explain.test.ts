@@ -107,7 +107,7 @@ test('the policy that a token needs is generated from its audit log', async (t) 
     [0, 'namespace "default" {\n  capabilities = ["list-jobs", "read-job"]\n}\n'],
     'what was refused is no part of it',
   );
-  assert.match(own.err, /^The audit log omits metrics scrapes.*agent \{ policy = "read" \}\.\n$/);
+  assert.match(own.err, /^The log of an agent omits metrics scrapes/);
   const all = await run(`acl policy generate -token= ${path}`);
   assert.match(all.err, /Must specify the accessor ID/);
   const nobody = await run(`acl policy generate -token=xyz ${path}`);

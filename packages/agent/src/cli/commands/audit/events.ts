@@ -105,7 +105,7 @@ async function* requestsIn(files: readonly string[]): AsyncGenerator<AuditEvent>
 async function readFiles(context: CommandContext, query: EventQuery, onEvents: OnEvents): Promise<Reading> {
   const { criteria, limit } = query;
   const { files } = await findAuditLogFiles(context, query.flags, query.files);
-  // An agent's own log shows every request that it has. Lines from 0.6.0 have no kind.
+  // An agent's own log shows every request that it has. Older lines have no kind.
   const matches = matcher({
     ...criteria,
     kinds: criteria.kinds?.length ? criteria.kinds : [...auditKinds, ''],

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { type AuditEvent, auditOutcomeOf, millisecond, parseDuration } from '@serai/api';
+import { type AuditEvent, auditActorOf, auditOutcomeOf, millisecond, parseDuration } from '@serai/api';
 import { objectText, type SearchCriteria, stages } from '#audit';
 import { dayMs, UsageError } from '#base';
 import { type CommandContext, defineCommand, type FlagsOf } from '../../command.ts';
@@ -37,7 +37,7 @@ With -local or files, it reads one agent's own log instead. Rotated files are in
     user: {
       kind: 'text',
       hint: 'name',
-      help: "Name of the person's token, or namespace/job/group/task of a task. * matches any characters.",
+      help: "A person's name from their login, invitation or token, or namespace/job/group/task of a task. * matches any characters.",
     },
     accessor: {
       kind: 'text',
@@ -136,7 +136,7 @@ function rowOf(event: AuditEvent): string[] {
   const repeats = Count ? `${Count} more ${Count === 1 ? 'time' : 'times'} since ${Since}` : '';
   const cells = [
     event.Time,
-    event.TokenName,
+    auditActorOf(event),
     AccessorID.includes('-') ? shortId(AccessorID) : AccessorID,
     event.Operation,
     objectText(event),
@@ -165,6 +165,7 @@ function jsonLine(event: AuditEvent): string {
     kind: event.Kind,
     accessorId: event.AccessorID,
     name: event.TokenName,
+    user: auditActorOf(event),
     certificate: event.Certificate ?? '',
     address: event.Address,
     operation: event.Operation,

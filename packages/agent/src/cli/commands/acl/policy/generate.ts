@@ -76,7 +76,7 @@ class Usage {
     if (event.Status === 0 || auditOutcomeOf(event) === 'denied') return;
     this.accessors.add(AccessorID);
     // The catalog authorizes each result itself, so its events name no capability.
-    if (/^(consul|kv)\./.test(Operation) && Capability === 'none') {
+    if (Operation.startsWith('consul.') || (Operation.startsWith('kv.') && Capability === 'none')) {
       this.unclear.add(
         'requests to the catalog (services of jobs need read-job; other data needs a catalog policy)',
       );

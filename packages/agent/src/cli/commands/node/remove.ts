@@ -1,11 +1,18 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { ApiError, routes } from '@serai/api';
+import { ApiError, hasApiReason, routes } from '@serai/api';
+import { retry } from '#base';
 import { defineCommand } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { attempting, CommandFailure, describeFailure } from '../../failure.ts';
 import { confirmNamedLoss, guardFlags } from '../../guard.ts';
+
+/**
+ * Timeout in milliseconds for the servers to elect a leader during a removal. With one server gone, a stall of either of
+ * the others ends the leader's term.
+ */
+const electionTimeoutMs = 60_000;
 
 /** The `serai node remove` command. */
 export const command = defineCommand({
@@ -23,10 +30,18 @@ machine, drain it and run "serai reset" on it.`,
   run: async (context, flags, args) => {
     exactArgs(args, 1, 'the machine');
     const { client } = connect(context, flags);
+    const whileElecting = {
+      everyMs: 1_000,
+      forMs: electionTimeoutMs,
+      when: (error: unknown) => hasApiReason(error, 'no-leader'),
+      onWait: (waits: number) => waits === 0 && context.ui.warn('Waiting for the servers to elect a leader'),
+    };
     const call = (Machine: string, DryRun: boolean) =>
       attempting(
         'Error removing the machine',
-        client.value(routes.nodes.removeMachine, { body: { Machine, DryRun } }),
+        retry(context, whileElecting, () =>
+          client.value(routes.nodes.removeMachine, { body: { Machine, DryRun } }),
+        ),
       );
     const { ID, Name, Effects } = await call(args[0] ?? '', true);
     const effects = (Effects ?? []).map((effect) => `  ${effect}`);

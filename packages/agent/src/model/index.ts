@@ -116,7 +116,7 @@ export * from './project/interpolated.ts';
 export * from './project/legacy.ts';
 export * from './project/mounts.ts';
 export * from './project/project.ts';
-export { withoutReruns } from './project/reruns.ts';
+export { finishedGroups, withoutReruns } from './project/reruns.ts';
 export {
   concealRoutes,
   isSecretMiddlewareOption,
@@ -127,6 +127,7 @@ export {
 export * from './project/scope.ts';
 export * from './project/shared-data.ts';
 export * from './project/spans.ts';
+export * from './project/stop-order.ts';
 export * from './project/stops.ts';
 export * from './project/stored-values.ts';
 export * from './pushed-images.ts';

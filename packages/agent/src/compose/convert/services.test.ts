@@ -577,3 +577,18 @@ test('a Traefik route does not lose its allow list to a route of lower priority'
   assert.match(outranked.notes, /all has priority over sub/);
   assert.doesNotMatch(outranked.hcl, /ingress.path=\/open/);
 });
+
+test('the note about a priority names the service that wins, so that a release without it leaves the note out', () => {
+  const routed = (name: string, priority: number) => ({
+    expose: [80],
+    labels: {
+      'traefik.enable': 'true',
+      [`traefik.http.routers.${name}.rule`]: 'Host(`a.example.com`)',
+      [`traefik.http.routers.${name}.priority`]: String(priority),
+    },
+  });
+  assert.match(
+    convert({ web: routed('web', 1), page: routed('page', 9) }).notes,
+    /page: the router page has priority/,
+  );
+});

@@ -54,3 +54,8 @@ test('a release of one service is refused if a kept one lacks the priority that 
   assert.throws(() => release('admin', converted({}, {}), ranked, false), /web: was released without/);
   release('web', converted({}, {}), converted(web, {}));
 });
+
+test("another service's unreleased priority does not matter if the released routes stay as they are", () => {
+  const web = { 'traefik.http.routers.web.priority': '1' };
+  release('web', converted(web, {}), converted(web, { 'traefik.http.routers.admin.priority': '200' }));
+});

@@ -40,7 +40,11 @@ function unrankedKeptGroups({ previous, whole, next, kept, hasFiles }: NarrowedJ
   const before = routedGroups(previous);
   const inFiles = routedGroups(whole);
   const after = routedGroups(next);
-  if (![...after].some(([name, { isRanked }]) => isRanked && !kept.includes(name))) return [];
+  // A released group whose routes stay as they are takes no further requests.
+  const takesOver = [...after].some(
+    ([name, { isRanked, claims }]) => isRanked && !kept.includes(name) && claims !== before.get(name)?.claims,
+  );
+  if (!takesOver) return [];
   // The group of a profile that isn't selected is not converted. It may lack its priority if all groups do.
   const lacksAll = !before.values().some(({ isRanked }) => isRanked);
   return kept.filter(

@@ -81,15 +81,30 @@ function sharedMiddlewares(job: Job): ReadonlyMap<string, MiddlewareDefinition> 
   return definitions;
 }
 
-/** Returns the groups of a project that have a route, each with whether one of those has a priority tag, and a path. */
-export function routedGroups(job: Job): ReadonlyMap<string, Record<'isRanked' | 'hasPath', boolean>> {
+/** What the routes of a group have. */
+interface GroupRoutes {
+  readonly isRanked: boolean;
+  readonly hasPath: boolean;
+  /** Their hosts, paths and priorities, for comparison. */
+  readonly claims: string;
+}
+
+/** Returns the groups of a project that have a route. */
+export function routedGroups(job: Job): ReadonlyMap<string, GroupRoutes> {
+  const claimed = ['ingress.host=', 'ingress.path=', priorityPrefix, ruleLengthPrefix];
   const has = (services: readonly JobService[], ...prefixes: string[]): boolean =>
     services.some(({ service }) => prefixes.some((prefix) => valuesOf(service.Tags, prefix).length > 0));
   const routed = jobServices(job).filter((each) => has([each], 'ingress.host='));
   return new Map(
     [...Map.groupBy(routed, ({ group }) => group.Name)].map(([name, own]) => [
       name,
-      { isRanked: has(own, priorityPrefix, ruleLengthPrefix), hasPath: has(own, 'ingress.path=') },
+      {
+        isRanked: has(own, priorityPrefix, ruleLengthPrefix),
+        hasPath: has(own, 'ingress.path='),
+        claims: JSON.stringify(
+          own.map(({ service }) => claimed.map((prefix) => valuesOf(service.Tags, prefix))),
+        ),
+      },
     ]),
   );
 }

@@ -1,9 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
-// Keeps a change of a Compose project from running a finished service again that the command has not selected. Pure.
+// Which finished services a change of a Compose project runs again: never one that the command has not selected. Pure.
 
 import type { Allocation, Job, TaskGroup } from '@serai/api';
 import { findTaskGroup, isTerminal } from '../alloc.ts';
-import { exitedByItself, groupRelease, mayFinish, runsOnce } from '../release/release.ts';
+import {
+  exitedByItself,
+  groupRelease,
+  hasFinished,
+  hasRunOnce,
+  mayFinish,
+  runsOnce,
+} from '../release/release.ts';
 import { tasksUpdated } from '../tasks-updated.ts';
 import type { ScopeRequest } from './scope.ts';
 import { isStoppedGroup, withStops } from './stops.ts';
@@ -13,6 +20,20 @@ interface Before {
   readonly allocs: readonly Allocation[];
   /** The groups that belong to a profile. If that is unknown, any may. */
   readonly optional: readonly string[] | undefined;
+}
+
+/** Returns those of the named groups that have run to their end in the current version, and have no instance left. */
+export function finishedGroups(
+  current: Job | undefined,
+  allocs: readonly Allocation[],
+  names: readonly string[],
+): string[] {
+  return names.filter((name) => {
+    const group = findTaskGroup(current, name);
+    const own = allocs.filter(({ TaskGroup }) => TaskGroup === name);
+    if (!current || !group || !own.every(isTerminal)) return false;
+    return runsOnce(group) ? hasRunOnce(current, group, own) : own.some(hasFinished);
+  });
 }
 
 /** Returns the next version with the finished services stopped that it would run again, unless the request selects them. */

@@ -3,7 +3,7 @@
 // asks for. A function of its input; no node is chosen here.
 
 import type { Allocation } from '@serai/api';
-import { findTaskGroup, isSkippedGroup, runsOnce } from '#model';
+import { findTaskGroup, groupsStoppedLater, isSkippedGroup, runsOnce } from '#model';
 import { ReconcileCollector, type ReconcileInput } from './collector.ts';
 import { DeploymentProgress } from './deployment-progress.ts';
 import { reconcileGroup } from './group.ts';
@@ -12,21 +12,20 @@ import { holdGroup } from './hold.ts';
 import { ReleaseGates } from './release-gates.ts';
 import type { ReconcileResult } from './result.ts';
 import { reconcileRun } from './run-once.ts';
+import { isUnreachable } from './taint.ts';
 
 /** Computes the placements, stops and updates that bring a service or batch job to its desired state. */
 export function reconcile(input: ReconcileInput): ReconcileResult {
   const progress = new DeploymentProgress(input.deployment, input.job);
   const collected = new ReconcileCollector(input, progress);
   const groups = allocsByGroup(input);
-  if (!input.job || input.job.Stop) {
-    for (const [name, allocs] of groups) collected.stopGroup(name, allocs);
-    return collected.result();
-  }
   const { job } = input;
-  if (job.Release?.OnlyStops) {
+  if (!job || job.Stop || job.Release?.OnlyStops) {
+    const reachable = input.allocs.filter((alloc) => !isUnreachable(alloc, input.tainted));
+    const later = job && groupsStoppedLater(job, reachable);
     for (const [name, allocs] of groups)
-      if (isSkippedGroup(job, name)) holdGroup(name, { input, job, allocs, collected });
-      else collected.stopGroup(name, allocs);
+      if (job && !job.Stop && isSkippedGroup(job, name)) holdGroup(name, { input, job, allocs, collected });
+      else if (!later?.has(name)) collected.stopGroup(name, allocs);
     return collected.result();
   }
   const gates = new ReleaseGates({ input, job, progress, groups });

@@ -16,6 +16,7 @@ import {
 import { newDeploymentState, withPlacementDeadline } from './deployment-progress.ts';
 import type { GroupContext } from './group-allocs.ts';
 import { DesiredCounts, lostStop, type Stop, stopReason } from './result.ts';
+import { isUnreachable } from './taint.ts';
 
 type RunContext = Omit<GroupContext, 'state' | 'counts'>;
 
@@ -42,7 +43,7 @@ export function reconcileRun(context: RunContext, wait: string | undefined): boo
       counts.inplace++;
       isUnderWay = true;
     }
-    isPreviousStopping ||= !isClientTerminal(alloc) && !isUnreachable(alloc, context);
+    isPreviousStopping ||= !isClientTerminal(alloc) && !isUnreachable(alloc, input.tainted);
   }
   const isDue = !isDone && !isUnderWay && wait === undefined && !progress.paused;
   const isBlocked = isDue && isPreviousStopping && !input.evaluation.AnnotatePlan;
@@ -68,12 +69,7 @@ function stopOf(alloc: Allocation, context: RunContext, isOutdated: boolean): St
   if (alloc.ClientStatus === clientStatus.failed && !isOfVersion(alloc, context.job))
     return { alloc, description: stopReason.notNeeded };
   if (isClientTerminal(alloc)) return undefined;
-  if (isUnreachable(alloc, context)) return lostStop(alloc);
+  if (isUnreachable(alloc, context.input.tainted)) return lostStop(alloc);
   if (alloc.DesiredTransition.Migrate) return { alloc, description: stopReason.notReplaced };
   return isOutdated ? { alloc, description: stopReason.updating } : undefined;
-}
-
-function isUnreachable({ NodeID }: Allocation, { input }: RunContext): boolean {
-  const node = input.tainted.get(NodeID);
-  return node === null || node?.Status === 'down' || node?.Status === 'disconnected';
 }

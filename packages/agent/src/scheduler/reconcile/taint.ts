@@ -27,6 +27,12 @@ export function taintedNodes(state: StateView, allocs: readonly Allocation[]): T
   return tainted;
 }
 
+/** Whether an allocation's node is gone, down or disconnected. */
+export function isUnreachable({ NodeID }: Allocation, tainted: TaintedNodes): boolean {
+  const node = tainted.get(NodeID);
+  return node === null || node?.Status === 'down' || node?.Status === 'disconnected';
+}
+
 /**
  * Allocations grouped by the state of their node.
  * - untainted: the node is healthy, or the allocation has ended anyway

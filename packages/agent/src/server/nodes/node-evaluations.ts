@@ -2,7 +2,7 @@
 // Decides which jobs to evaluate when a node changes.
 
 import { type Allocation, type Evaluation, hasCondition, type Job, type Node } from '@serai/api';
-import { allocVolumeUses, equalObjects, isSystemLike, isTerminal } from '#model';
+import { allocVolumeUses, equalObjects, isSystemLike, isTerminal, stopsBeforeDependencies } from '#model';
 import { jobTargetsNode } from '#scheduler';
 import type { StateReader } from '#state';
 import type { Stamp } from '../core/stamp.ts';
@@ -20,7 +20,8 @@ export function nodeEvaluations(
 ): Evaluation[] {
   const jobs = new Map<string, Pick<Job, 'Namespace' | 'ID' | 'Priority' | 'Type'>>();
   for (const alloc of state.allocsByNode(node.ID)) {
-    if (isTerminal(alloc) && !(isRemoved && mayAwaitVolume(state, alloc))) continue;
+    const isAwaited = stopsBeforeDependencies(state.job(alloc.Namespace, alloc.JobID), alloc);
+    if (isTerminal(alloc) && !isAwaited && !(isRemoved && mayAwaitVolume(state, alloc))) continue;
     const key = `${alloc.Namespace}\u0000${alloc.JobID}`;
     if (jobs.has(key)) continue;
     // The job may be purged; then its allocations still have to be stopped.

@@ -147,12 +147,14 @@ export async function awaitExit<T>(run: Run, exited: Promise<T>): Promise<T | un
 export async function awaitOldInstances(run: Run, sinceIndex: number): Promise<boolean> {
   const { Namespace, ID } = run.args;
   const isRecent = ({ AllocModifyIndex }: Allocation): boolean => AllocModifyIndex >= sinceIndex;
-  const warningsAtExit = exitWatch(isRecent);
+  const warningsAtExit = exitWatch((alloc) => isRecent(alloc) || !isServerTerminal(alloc));
   const exited = untilJob(run, (state) => {
     const job = state.job(Namespace, ID);
     const old = state.allocsIncludingPurged(Namespace, ID).filter((alloc) => {
       const group = findTaskGroup(job, alloc.TaskGroup);
-      return isServerTerminal(alloc) && (isStoppedGroup(group) || (handsOver(group) && isRecent(alloc)));
+      // A service is told to stop only once its dependents have exited.
+      if (!isServerTerminal(alloc)) return job?.Release?.OnlyStops && isStoppedGroup(group);
+      return isStoppedGroup(group) || (handsOver(group) && isRecent(alloc));
     });
     const runs = scheduledAllocs(state, run.args).filter(({ TaskGroup }) =>
       isStoppedGroup(findTaskGroup(job, TaskGroup)),

@@ -100,8 +100,11 @@ function canShare<Source>(a: Claim<Source>, b: Claim<Source>): boolean {
 }
 
 /** The ingress gives a request to the longest path, so a router loses the paths that Traefik's priorities give to another. */
-function settle<Source>(router: RouterDraft<Source>, all: readonly Claim<Source>[]): TraefikRouter<Source> {
-  const notes = new Set(router.notes);
+function settle<Source>(
+  router: RouterDraft<Source>,
+  all: readonly Claim<Source>[],
+  onOutranked: (winner: RouterDraft<Source>, note: string) => void = () => {},
+): TraefikRouter<Source> {
   let { problem } = router;
   const own = all.filter((claim) => claim.router === router);
   const kept = own.filter((claim) => {
@@ -112,7 +115,8 @@ function settle<Source>(router: RouterDraft<Source>, all: readonly Claim<Source>
     if (wider.some((other) => yieldsToTls(claim, other))) return false;
     const rivals = wider.filter((other) => other.isPlain === isPlain);
     const winner = rivals.find((other) => other.router.priority > router.priority)?.router;
-    if (winner) notes.add(`the router ${winner.name} has priority over ${router.name} for ${host}${path}`);
+    if (winner)
+      onOutranked(winner, `the router ${winner.name} has priority over ${router.name} for ${host}${path}`);
     const equal = rivals.find(
       (other) => other.router.priority === router.priority && other.path === path && !canShare(claim, other),
     );
@@ -146,7 +150,7 @@ function settle<Source>(router: RouterDraft<Source>, all: readonly Claim<Source>
     priority,
     scheme,
     routes,
-    notes: [...notes],
+    notes: router.notes,
     problem: isReplaced ? undefined : problem,
   };
 }
@@ -173,5 +177,12 @@ export function translateTraefikLabels<Source extends TraefikSource>(
     );
   });
   const claims = claimsOf(routers);
-  return claims ? routers.map((router) => settle(router, claims)) : tooMany();
+  if (!claims) return tooMany();
+
+  // The note belongs to the winner, since it applies only while that runs.
+  const wins = new Map(routers.map((router) => [router, new Set(router.notes)]));
+  const settled = routers.map(
+    (router) => [router, settle(router, claims, (winner, note) => wins.get(winner)?.add(note))] as const,
+  );
+  return settled.map(([router, each]) => ({ ...each, notes: [...(wins.get(router) ?? [])] }));
 }

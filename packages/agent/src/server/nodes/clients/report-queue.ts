@@ -4,7 +4,15 @@
 
 import type { Allocation, Evaluation, Job } from '@serai/api';
 import { AppError } from '#base';
-import { findTaskGroup, groupSurge, isClientTerminal, isSystemLike, mayFinish, wasResumed } from '#model';
+import {
+  findTaskGroup,
+  groupSurge,
+  isClientTerminal,
+  isSystemLike,
+  mayFinish,
+  stopsBeforeDependencies,
+  wasResumed,
+} from '#model';
 import { hasReason } from '#rpc';
 import { stopReason } from '#scheduler';
 import { isTerminalDeployment, type StateReader, stopAllocs, type Tx, updateAllocsFromClient } from '#state';
@@ -228,6 +236,7 @@ function triggerOf(
   const { job, stored, status, restoredIndex } = report;
   if (stored.ClientStatus === 'unknown') return status === 'unknown' ? undefined : 'reconnect';
   if (isClientTerminal(stored)) return undefined;
+  if (isClientTerminal({ ClientStatus: status }) && stopsBeforeDependencies(job, stored)) return 'alloc-stop';
   if (status === 'failed') return maybeRescheduled(job, stored) ? 'alloc-failure' : undefined;
   // The client stopped it after a long disconnect (disconnect.stop_on_client_after), then reconnected before the
   // servers marked the node down. Nothing else would trigger a replacement.

@@ -274,3 +274,33 @@ test('a task with wait_for_healthy starts once the checks of the named tasks pas
     'kill app (Sibling Task Failed)',
   );
 });
+
+test("a Compose service in another one's network waits for its hooks, and stops before it", () => {
+  const guest = view('guest', {
+    phase: 'poststart',
+    sidecar: true,
+    sharesNetwork: true,
+    waitForHealthy: ['main'],
+  });
+  assert.equal(steps([{ ...main, ...running, awaitsPostStart: true }, guest]), '');
+  assert.equal(
+    steps(
+      [
+        { ...main, ...running },
+        { ...guest, ...running },
+      ],
+      true,
+    ),
+    'kill guest',
+  );
+  assert.equal(
+    steps(
+      [
+        { ...main, ...running },
+        { ...guest, ...ended },
+      ],
+      true,
+    ),
+    'kill main',
+  );
+});

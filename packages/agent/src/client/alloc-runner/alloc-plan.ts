@@ -27,8 +27,8 @@ export function allocSteps({ tasks, stopping, passesChecks }: AllocView): AllocS
   const cause = stopping ? { event: undefined } : endCause(tasks);
   if (cause) return endSteps(tasks, cause.event);
   // A task that has completed has no checks left to wait for.
-  const isHealthy = ({ name, state, started, awaitsDump }: TaskView): boolean =>
-    state === 'dead' || (started && !awaitsDump && passesChecks(name));
+  const isHealthy = ({ name, state, started, awaitsDump, awaitsPostStart }: TaskView): boolean =>
+    state === 'dead' || (started && !awaitsDump && !awaitsPostStart && passesChecks(name));
   return tasks
     .filter((task) => !task.released && task.state === 'pending' && mayStart(task, tasks))
     .filter((task) => tasks.every((other) => !task.waitForHealthy?.includes(other.name) || isHealthy(other)))
@@ -85,6 +85,8 @@ function endSteps(tasks: readonly TaskView[], event: TaskEventDraft | undefined)
     task.state === 'dead' || task.killed ? [] : [{ kind: 'kill', task: task.name, event }];
   if (leader && leader.state !== 'dead' && leader.started) return kill(leader);
   const alive = others.filter((task) => task.state !== 'dead');
+  const sharers = alive.filter((task) => task.sharesNetwork);
+  if (sharers.some((task) => task.started)) return sharers.flatMap(kill);
   // A task may need its sidecars to shut down cleanly, for example to flush its writes.
   const needsSidecars = alive.some((task) => !task.sidecar && task.started);
   if (needsSidecars) return alive.filter((task) => !(task.sidecar && task.started)).flatMap(kill);

@@ -290,7 +290,7 @@ export class AllocServices {
 
   /** Whether all checks of a task's own services pass. */
   passesChecks(task: string): boolean {
-    if ((this.#containers.of(task)?.status ?? 'healthy') !== 'healthy') return false;
+    if (!this.#containers.passes(task)) return false;
     return this.#planned
       .flatMap(({ checks }) => checks)
       .every((check) => check.task !== task || this.#checks.get(check.id)?.status === 'passing');

@@ -57,3 +57,9 @@ test('a task is ready while it runs and is not about to be stopped', () => {
   assert.equal(own(view('a', { restart: { failure: true } })), false);
   assert.equal(isServiceReady({ tasks: [view('b')], task: 'a' }), false);
 });
+
+test('a service is not ready before its post_start commands have succeeded', () => {
+  const hooked = view('a', { awaitsPostStart: true });
+  assert.deepEqual([own(hooked), group(hooked)], [false, false]);
+  assert.equal(isServiceReady({ tasks: [hooked, view('b')], task: 'b' }), true);
+});

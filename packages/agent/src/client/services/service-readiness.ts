@@ -23,6 +23,8 @@ export function isServiceReady({ tasks, task, isRestarting, isPublished }: Readi
   // A write would be lost when the dump is loaded, also one that passes through another task.
   if (tasks.some(({ awaitsDump, started }) => awaitsDump && started)) return false;
   const lasting = tasks.filter(isLongRunning);
+  const own = task === undefined ? lasting : tasks.filter(({ name }) => name === task);
+  if (own.some(({ awaitsPostStart }) => awaitsPostStart)) return false;
   const away = lasting.filter((each) => ['starting', 'draining'].includes(stageOf(each)));
   if (isRestarting && (isPublished || task === undefined) && away.length > 0) return false;
   // A crash or a sidecar must not take a site offline.

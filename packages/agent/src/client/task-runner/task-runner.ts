@@ -12,6 +12,7 @@ import type {
   ImageHealthcheck,
   ScratchRequest,
 } from '#drivers';
+import { isComposeJob } from '#model';
 import type { TaskRecord } from '../store/alloc-record.ts';
 import { Redactor } from '../task/redactor.ts';
 import { type TaskEventDraft, taskEvents } from '../task/task-events.ts';
@@ -121,6 +122,7 @@ export class TaskRunner {
       after: task?.Lifecycle?.After,
       waitForHealthy: task?.WaitForHealthy,
       leader: task?.Leader ?? false,
+      sharesNetwork: task?.Lifecycle?.Hook === 'poststart' && isComposeJob(this.#alloc.Job),
       state: this.#machine.kind,
       failed: this.state.Failed,
       started: this.#machine.startedInRound,
@@ -128,6 +130,7 @@ export class TaskRunner {
       killed: this.#requests.kill !== undefined,
       restart: this.#requests.restart,
       awaitsDump: this.#alloc.DesiredTransition.AwaitsDump?.includes(this.name),
+      awaitsPostStart: Boolean(this.state.PendingPostStarts),
     };
   }
   get isRunning(): boolean {

@@ -26,6 +26,8 @@ export interface TaskView {
   /** The tasks whose checks must pass before it starts. */
   readonly waitForHealthy?: readonly string[] | null | undefined;
   readonly leader: boolean;
+  /** Whether it is a Compose service in another one's network, which stops before that one. */
+  readonly sharesNetwork?: boolean;
   readonly state: 'pending' | 'running' | 'dead';
   readonly failed: boolean;
   /** Has run at least once. */
@@ -37,6 +39,8 @@ export interface TaskView {
   readonly restart?: RestartRequest | undefined;
   /** Its volume was emptied for a dump that is not loaded yet. */
   readonly awaitsDump?: boolean | undefined;
+  /** Its `post_start` commands have yet to succeed once. */
+  readonly awaitsPostStart?: boolean;
 }
 
 /** A restart of a task, from its request until the next start has succeeded or failed. */

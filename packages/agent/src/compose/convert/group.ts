@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
 // Converts one Compose service to a task group. Services that join its network with `network_mode` are further tasks. Pure.
 
+import { dependencyBlocks } from './dependencies.ts';
 import { groupPlacement, groupUpdate, type UpdatePolicy } from './deploy.ts';
 import type { Finding } from './findings.ts';
 import { attribute, block, type HclNode } from './hcl.ts';
 import { hasStaticPorts, pinBlocks, reasonToPin } from './host-constraint.ts';
 import { composeGroupNetwork } from './network.ts';
 import { inService } from './read-services.ts';
-import { dependenciesOf, dependencyBlocks } from './restart.ts';
+import { dependenciesOf } from './restart.ts';
 import { composeSchedule, scheduleBlock, scheduleKey } from './schedule.ts';
 import { convertService } from './service.ts';
 import type { ComposeService, GroupData, ProjectContext } from './service-context.ts';
@@ -81,7 +82,7 @@ function reportGuest(guest: ComposeService, owner: ComposeService, context: Proj
       `has the replica count of ${owner.name}, whose network it shares: ${owner.count} instead of ${guest.count}`,
     );
   const others = [...dependenciesOf(guest.section).keys()].filter((name) => name !== owner.name);
-  if (others.length > 0)
+  if (others.length > 0 && context.type !== 'service')
     remark(`starts with ${owner.name}, whose network it shares, and does not wait for ${others.join(', ')}`);
 }
 
@@ -125,7 +126,7 @@ function releaseBlocks(
     ...attribute('keep_image_volumes', context.createsVolumes || undefined),
     ...attribute('shutdown_delay', update.surges ? shutdownDelay : undefined),
     ...pinOf(owner, data, context),
-    ...dependencyBlocks(owner, { services: context.services, remark }),
+    ...dependencyBlocks(members, context),
     update.block,
     ...(givesUp
       ? [block('reschedule', [], [...attribute('attempts', 0), ...attribute('unlimited', false)])]

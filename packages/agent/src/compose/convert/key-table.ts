@@ -160,7 +160,11 @@ export const composeKeys: readonly ComposeKeyRule[] = [
   ),
   honored(
     service('depends_on.*.{condition,restart}'),
-    'The order of a release. A service that must complete has an hour',
+    'The order of a release, and in reverse of `stop` and `down`. A service that must complete has an hour',
+  ),
+  honored(
+    service('depends_on.*.required'),
+    'With `false`, the dependency may be in a profile that is not selected. If it is selected, any `condition` but `service_started` is rejected, since its failure fails the release',
   ),
   honored(
     ['post_start', 'pre_stop'].flatMap((key) =>
@@ -310,7 +314,6 @@ export const composeKeys: readonly ComposeKeyRule[] = [
     'false',
   ),
   warned(service('build.secrets.[].{uid,gid,mode}'), 'is left out: set it in the Dockerfile'),
-  warned(service('depends_on.*.required'), 'is left out: a service that is selected must start', 'true'),
   warned(
     service('networks.*.{priority,gw_priority}'),
     'is left out: a service has one interface for all networks',

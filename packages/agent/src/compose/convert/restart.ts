@@ -67,56 +67,16 @@ export function healthTestOf(service: YamlMapping): string[] | undefined {
   return kind === 'CMD-SHELL' ? ['/bin/sh', '-c', rest.join(' ')] : rest;
 }
 
-const completed = 'service_completed_successfully';
+/** The condition of a dependency that has to exit with 0. */
+export const completedCondition = 'service_completed_successfully';
 
 /** Returns the names of the services that others wait for to complete. They run once per release. */
 export const awaitedServices = (services: readonly ComposeService[]): Set<string> =>
   new Set(
     services
       .flatMap(({ section }) => [...dependenciesOf(section)])
-      .flatMap(([name, how]) => (how === completed ? name : [])),
+      .flatMap(([name, how]) => (how === completedCondition ? name : [])),
   );
-
-/** Describes when a service without a health check counts as healthy. */
-function readySign({ network, ports, section }: ComposeService): string {
-  const isAwaited = network === 'bridge' && healthTestOf(section) !== undefined;
-  return isAwaited && ports.some(({ protocol }) => protocol === 'tcp')
-    ? 'accepts connections'
-    : 'has run for a few seconds';
-}
-
-/** Returns the `depends_on` blocks of a service's group. Services that are not in the job are not waited for. */
-export function dependencyBlocks(
-  service: ComposeService,
-  {
-    services,
-    remark,
-  }: { readonly services: readonly ComposeService[]; readonly remark: (text: string) => void },
-): HclNode[] {
-  const conditions = new Map<string, string>();
-  const restarts = new Set<string>();
-  for (const [name, how] of dependenciesOf(service.section)) {
-    const other = services.find((each) => each.name === name);
-    if (!other || other.group === service.group) continue;
-    const isGuest = other.group !== other.name;
-    if (how === completed && isGuest)
-      remark(`does not wait for ${name} to complete, since that shares the network of ${other.group}`);
-    if (how === 'service_healthy' && !healthTestOf(other.section)?.length)
-      remark(`waits only until ${name} ${readySign(other)}, unless the HEALTHCHECK of its image applies`);
-    const condition =
-      how === 'service_healthy' ? 'healthy' : how === completed && !isGuest ? 'completed' : 'started';
-    if (condition !== 'started' || !conditions.has(other.group)) conditions.set(other.group, condition);
-    if (isYamlTrue(mappingOf(mappingOf(service.section['depends_on'])[name])['restart']))
-      restarts.add(other.group);
-  }
-  return [...conditions].map(([name, condition]) =>
-    block(
-      'depends_on',
-      [name],
-      [...attribute('condition', condition), ...attribute('restart', restarts.has(name) || undefined)],
-    ),
-  );
-}
 
 /** Returns the `restart` block of a service's task. `isAwaited` means that a release waits for it to complete. */
 export function restartBlock({ section, restart }: ComposeService, isAwaited: boolean): HclNode {

@@ -16,6 +16,7 @@ import {
   type YamlMapping,
 } from '../read/values.ts';
 import { backupBlock } from './backup.ts';
+import { awaitedTasks } from './dependencies.ts';
 import { traefikAddressLabel } from './docker-proxies.ts';
 import { ServiceEnvironment } from './environment.ts';
 import { mountedFiles } from './files.ts';
@@ -77,6 +78,7 @@ export function convertService(service: ComposeService, conversion: ServiceConte
         'kill_timeout',
         scalarString(section['stop_grace_period']) ?? formatDuration(composeStopNs),
       ),
+      ...attribute('wait_for_healthy', awaitedTasks(service, conversion.services)),
       ...lifecycleOf(service),
       ...hooks,
       block('config', [], [...container, ...attribute('labels', labels), ...files.config]),

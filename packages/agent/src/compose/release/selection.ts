@@ -13,6 +13,7 @@ import {
   withStop,
 } from '#model';
 import { type ComposeProject, namesUsedBy, resolveCompose } from '../convert/convert.ts';
+import { isOptionalDependency } from '../convert/dependencies.ts';
 import { networkOwnerOf } from '../convert/network.ts';
 import { dependenciesOf } from '../convert/restart.ts';
 import { declaredMounts } from '../convert/volumes.ts';
@@ -50,8 +51,7 @@ export function selectServices(
     const service = mappingOf(all[name]);
     // An optional dependency does not turn its profile on.
     const isOptional = (other: string): boolean =>
-      mappingOf(mappingOf(service['depends_on'])[other])['required'] === false &&
-      Boolean(all[other]?.['profiles']);
+      isOptionalDependency(service, other) && Boolean(all[other]?.['profiles']);
     for (const other of [...dependenciesOf(service).keys(), networkOwnerOf(service) ?? ''])
       if (Object.hasOwn(all, other) && !isOptional(other)) selected.add(other);
   }

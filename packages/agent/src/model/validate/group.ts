@@ -145,5 +145,5 @@ function validateTasks(errors: ErrorList, group: TaskGroup, job: Job): void {
     });
   }
   errors.addIf(leaders > 1, 'Only one task may be marked as leader');
-  if ((group.Tasks?.length ?? 0) <= maxGroupTasks) validateTaskOrder(errors, group.Tasks ?? []);
+  if ((group.Tasks?.length ?? 0) <= maxGroupTasks) validateTaskOrder(errors, group.Tasks ?? [], job);
 }

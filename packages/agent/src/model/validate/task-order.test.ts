@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { make, ServiceCheck } from '@serai/api';
-import { mockService, mockTask } from '#testing';
+import { mockJob, mockService, mockTask } from '#testing';
 import { ErrorList } from './error-list.ts';
 import { validateTaskOrder } from './task-order.ts';
 
@@ -12,7 +12,7 @@ function problems(order: Record<string, string[]>, Hook = 'prestart'): string {
     mockTask({ Name, Lifecycle: { Hook, Sidecar: false, After } }),
   );
   const errors = new ErrorList();
-  validateTaskOrder(errors, [...tasks, mockTask({ Name: 'main' })]);
+  validateTaskOrder(errors, [...tasks, mockTask({ Name: 'main' })], mockJob());
   return errors.messages.join('\n');
 }
 
@@ -37,7 +37,7 @@ test('wait_for_healthy needs a task with a check that can start earlier', () => 
         WaitForHealthy: awaited === undefined ? [] : [awaited],
       }),
     );
-    validateTaskOrder(errors, all);
+    validateTaskOrder(errors, all, mockJob());
     return errors.messages.join('\n');
   };
   assert.equal(
@@ -54,11 +54,21 @@ test('wait_for_healthy needs a task with a check that can start earlier', () => 
 test('only a poststart task that runs once can ignore its failure', () => {
   const isValid = (Hook: string, Sidecar: boolean): boolean => {
     const errors = new ErrorList();
-    validateTaskOrder(errors, [mockTask({ Lifecycle: { Hook, Sidecar, IgnoreFailure: true } })]);
+    validateTaskOrder(errors, [mockTask({ Lifecycle: { Hook, Sidecar, IgnoreFailure: true } })], mockJob());
     return errors.messages.length === 0;
   };
   assert.deepEqual(
     [isValid('poststart', false), isValid('poststart', true), isValid('prestart', false)],
     [true, false, false],
   );
+});
+
+test("a Compose service can wait for another one's image check", () => {
+  const tasks = [
+    mockTask({ Name: 'vpn', Driver: 'docker', Services: [] }),
+    mockTask({ WaitForHealthy: ['vpn'] }),
+  ];
+  const errors = new ErrorList();
+  validateTaskOrder(errors, tasks, mockJob({ Meta: { compose_project: 'shop' } }));
+  assert.deepEqual(errors.messages, []);
 });

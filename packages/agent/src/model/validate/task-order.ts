@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
 // Validates how the tasks of a group depend on each other: `after`, `ignore_failure` and `wait_for_healthy`.
 
-import type { Task } from '@serai/api';
+import type { Job, Task } from '@serai/api';
+import { hasDockerHealth } from '../healthcheck.ts';
 import { type ErrorList, quote } from './error-list.ts';
 
 /** Checks that every task can start: it waits only for tasks that can run before it, and not in a cycle. */
-export function validateTaskOrder(errors: ErrorList, tasks: readonly Task[]): void {
+export function validateTaskOrder(errors: ErrorList, tasks: readonly Task[], job: Job): void {
   const hooks = new Map(tasks.map(({ Name, Lifecycle }) => [Name, Lifecycle?.Hook]));
   const waiting = new Map<string, readonly string[]>();
   for (const { Name, Lifecycle } of tasks) {
@@ -23,7 +24,7 @@ export function validateTaskOrder(errors: ErrorList, tasks: readonly Task[]): vo
     const awaited = new Set(task.WaitForHealthy);
     const problem = awaited
       .values()
-      .map((name) => healthWaitProblem(task, name, tasks))
+      .map((name) => healthWaitProblem(task, name, tasks, job))
       .find(Boolean);
     if (problem) errors.add(`Task ${task.Name}: "wait_for_healthy" ${problem}`);
     else if (awaited.size > 0) waiting.set(task.Name, [...(waiting.get(task.Name) ?? []), ...awaited]);
@@ -42,12 +43,12 @@ const stageOf = ({ Lifecycle }: Task): number =>
   ['prestart', undefined, 'poststart', 'poststop'].indexOf(Lifecycle?.Hook);
 
 /** Returns why a task cannot wait for the checks of the task `name`, or undefined if it can. */
-function healthWaitProblem(task: Task, name: string, tasks: readonly Task[]): string | undefined {
+function healthWaitProblem(task: Task, name: string, tasks: readonly Task[], job: Job): string | undefined {
   if (task.Lifecycle?.Hook === 'poststop') return 'cannot be used with the hook poststop';
   const other = tasks.find(({ Name }) => Name === name);
   if (!other) return `names ${quote(name)}, which is not a task of its group`;
   if (stageOf(other) > stageOf(task)) return `names ${quote(name)}, whose lifecycle starts it later`;
-  if (!other.Services?.some(({ Checks }) => Checks?.length))
+  if (!hasDockerHealth(job, other) && !other.Services?.some(({ Checks }) => Checks?.length))
     return `names ${quote(name)}, which has no check: put a service with a check in that task`;
   return undefined;
 }

@@ -64,7 +64,10 @@ function offerOf(state: StateReader, row: NetworkAddressRow): Offer {
     if (chosen) names.set(name, chosen);
   }
   const isChecked = row.Services.length > 0 || isServing(readinessOf({ Checks: containerChecksOf(alloc) }));
-  if (row.Services.every((name) => names.has(name)) && isChecked && isRunning(alloc, row)) {
+  const hasHooksLeft = Object.values(alloc.TaskStates ?? {}).some(
+    ({ State, PendingPostStarts }) => State === 'running' && PendingPostStarts,
+  );
+  if (row.Services.every((name) => names.has(name)) && isChecked && !hasHooksLeft && isRunning(alloc, row)) {
     const isStale = isAgentSilent(state.node(row.NodeID)) || names.values().some((each) => each.isStale);
     for (const alias of row.Aliases) names.set(alias, { isStale });
   }

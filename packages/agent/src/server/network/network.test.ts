@@ -28,7 +28,7 @@ import {
   upsertPlanResults,
 } from '#state';
 import { mockAlloc, mockNode, NetworkState, seraiAttributes, VirtualClock } from '#testing';
-import { isGuest } from './entries.ts';
+import { endpointOf, isGuest } from './entries.ts';
 import { expectConnection } from './explain.ts';
 import { NetworkFeed } from './feed.ts';
 import { networkStatus } from './status.ts';
@@ -236,6 +236,19 @@ test('no name leads to an allocation whose dump is not loaded', async () => {
   const { zones, services } = planNames(view, [view.endpoint('red', address) ?? assert.fail(address)]);
   assert.deepEqual([...services.values()].flat(), []);
   assert.ok([...zones.values()].every((names) => ![...names.values()].includes(address)));
+});
+
+test('an instance is not ready under its alias while it has post_start commands left', () => {
+  const state = new NetworkState();
+  state.join('n1');
+  const { ID, address } = state.run('n1', 'red', 'db');
+  const readyWith = (PendingPostStarts: number) => {
+    const alloc = state.snapshot.alloc(ID) ?? assert.fail(ID);
+    const TaskStates = { web: make(TaskState, { State: 'running', PendingPostStarts }) };
+    state.write((tx) => tx.put('allocs', { ...alloc, ClientStatus: 'running', TaskStates }));
+    return endpointOf(state.snapshot, state.snapshot.get('networkAddresses', address))?.Ready;
+  };
+  assert.deepEqual([readyWith(1), readyWith(0)], [[], ['db']]);
 });
 
 test('the status names a node that runs Nomad', () => {

@@ -59,6 +59,7 @@ const samples: readonly (readonly [RegExp, unknown])[] = [
 const siblings: readonly (readonly [RegExp, object])[] = [
   [/^include\.\[\]$/, { path: 'sub/other.yaml' }],
   [/\.extends$/, { service: 'b' }],
+  [/\.depends_on\.\*$/, { condition: 'service_healthy' }],
   [/\.(post_start|pre_stop)\.\[\]$/, { command: 'hook' }],
   [/\.healthcheck$/, { test: ['CMD', 'check'] }],
   [/\.ports\.\[\]$/, { target: 81, published: '81' }],

@@ -309,3 +309,17 @@ test('a container reports whether it became healthy in time, also after a failur
     assert.equal(state().Healthcheck?.InTime, isInTime);
   }
 });
+
+test("a task waits for the check of another one's image", async (t) => {
+  const Lifecycle = { Hook: 'poststart', Sidecar: true };
+  const Tasks = [
+    fakeTask('web', { Driver: 'docker' }),
+    fakeTask('app', { Lifecycle, WaitForHealthy: ['web'] }),
+  ];
+  const alloc = web(undefined, { group: { Tasks } });
+  const { bench, probes, until } = await run(t, alloc);
+  await until(() => probes.count > 1);
+  assert.equal(bench.state(alloc.ID, 'app').State, 'pending');
+  probes.passing = ['/image'];
+  await until(() => bench.state(alloc.ID, 'app').State === 'running');
+});

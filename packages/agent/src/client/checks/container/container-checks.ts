@@ -96,6 +96,12 @@ export class ContainerChecks {
       : 'critical';
   }
 
+  /** Whether a task is healthy, or is known to have no check. That is unknown until its monitor has read the image. */
+  passes(task: string): boolean {
+    if (!this.#monitored.has(task)) return this.#settings.get(task) === undefined;
+    return (this.of(task)?.status ?? 'healthy') === 'healthy';
+  }
+
   /** Returns when a task's running container started, if it has no check and has not disabled one. */
   uncheckedSinceMs(task: string): number | undefined {
     const known = this.#monitored.get(task);

@@ -124,7 +124,9 @@ services:
     command: sh -c "for name in server named cache linked server.renamed server.outer; do until busybox wget -qO- $$name 2>/dev/null; do sleep 1; done; done; echo end; sleep 999"
     networks: [back, outside]
     links: ["server:linked"]
-    depends_on: { server: { condition: service_healthy, restart: true } }
+    depends_on:
+      server: { condition: service_healthy, restart: true }
+      unselected: { condition: service_healthy, required: false }
   hooked:
     <<: *base
     labels: { probe: hooked }

@@ -14,6 +14,8 @@ const attributes = {
   taskCommands: 'serai.task_commands',
   /** Keeps the Docker containers of Compose services when they stop. Podman's are not kept. */
   keptContainers: 'driver.docker.keeps_containers',
+  /** Has Docker create the network namespaces of groups, so that their containers last only as long as an allocation. */
+  dockerNamespaces: 'driver.docker.creates_namespaces',
   /** Lets Docker tasks mount the host's time zone files. */
   timeZoneMounts: 'driver.docker.volumes.time_zone',
 } as const;

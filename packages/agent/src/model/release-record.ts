@@ -92,22 +92,23 @@ function mustSeedAgain(group: TaskGroup, current: Job): boolean {
 }
 
 /**
- * Makes the version after `current` replace the allocations of the `recreated` groups, and run no `kept` one again. With
- * `isRestart`, their containers stay.
+ * Makes the version after `current` replace the allocations of the `recreated` and `restarted` groups, and run no `kept`
+ * one again. The containers of a group that is only restarted stay.
  */
 export function withSelection(
   job: Job,
   current: Job | undefined,
   {
     recreated = [],
+    restarted = [],
     kept = [],
-    isRestart = false,
-  }: { recreated?: readonly string[]; kept?: readonly string[]; isRestart?: boolean },
+  }: { recreated?: readonly string[]; restarted?: readonly string[]; kept?: readonly string[] },
 ): Job {
   if (!job.Release || !current || current.Stop) return job;
   return withGroupReleases(job, current, (group) => {
     const own = groupRelease(job, group.Name) ?? {};
-    if (recreated.includes(group.Name)) {
+    const isRestart = !recreated.includes(group.Name);
+    if (!isRestart || restarted.includes(group.Name)) {
       const { HasRun: _, ...rest } = own;
       const kind = runsOnce(group) ? newRun(current) : isRestart && { IsRestart: true };
       return { ...rest, ...kind, RecreateVersion: current.Version + 1 };

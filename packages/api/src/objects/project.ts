@@ -72,6 +72,8 @@ export const ProjectService = struct('ProjectService', {
   RunsOnce: bool,
   /** Whether `compose stop` has stopped it. Its count is 0 then. */
   IsStopped: opt(bool),
+  /** Whether its running containers, with their files outside volumes, outlast a stop or restart. */
+  KeepsContainers: opt(bool),
   Schedule: opt(ServiceSchedule),
   /** Why it can't have several instances, or ''. */
   ScalingProblem: str,
@@ -237,6 +239,8 @@ export const ReleaseOptions = struct('ReleaseOptions', {
   Spans: opt(map(list(ValueSpan))),
   /** The variables that the job itself depends on, such as an image's tag. Default: those of the last release. */
   FixedVariables: opt(list(str)),
+  /** Those of them that a build uses. */
+  BuildVariables: opt(list(str)),
   /** The variables that are unset and have no default. The release fails if the project has a value for one. */
   UnsetVariables: opt(list(str)),
   /** The groups whose count the files set. Others keep a higher count that they were scaled to. */
@@ -254,6 +258,8 @@ export const ReleaseOptions = struct('ReleaseOptions', {
   RemovedGroups: opt(list(str)),
   /** The groups whose instances are replaced even if they are unchanged. */
   RecreatedGroups: opt(list(str)),
+  /** The groups that the command names. Those whose instances have all exited start again. */
+  NamedGroups: opt(list(str)),
   /** The project's `Basis` when the files were converted. The release fails instead of undoing a later change to it. */
   Basis: opt(map(str)),
   /** The release fails unless the job has this modify index when it has its turn. 0 means that there is no job. */

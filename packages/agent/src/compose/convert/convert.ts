@@ -134,6 +134,7 @@ export function convertCompose(source: ComposeProject): ConvertedStack {
     ...stack,
     spans,
     fixedVariables: [...fixed],
+    buildVariables: [...marks.outside].flatMap(({ name, path }) => (/\.build\b/.test(path) ? name : [])),
     values: used.given,
     clusterValues: new Map([...unreadEnvFiles(file, source.cluster, used), ...used.ofCluster]),
     // An unset variable may have a default in some of its uses.

@@ -52,6 +52,8 @@ export interface ConvertedStack {
   readonly spans: ReadonlyMap<string, readonly ValueSpan[]>;
   /** The variables that the job itself depends on. */
   readonly fixedVariables: readonly string[];
+  /** Those of them that a build uses. */
+  readonly buildVariables: readonly string[];
   /** The variables and env files that it has used from this machine. */
   readonly values: ReadonlyMap<string, string>;
   /** Those that it has taken from the cluster instead. */
@@ -107,6 +109,7 @@ export const releaseOptionsOf = ({
   pathSources,
   spans,
   fixedVariables,
+  buildVariables,
   values,
   clusterValues,
 }: ConvertedStack): ReleaseOptions => ({
@@ -117,6 +120,7 @@ export const releaseOptionsOf = ({
   ...(pathSources.size > 0 && { PathSources: Object.fromEntries(pathSources) }),
   ...(spans.size > 0 && { Spans: Object.fromEntries(spans) }),
   FixedVariables: fixedVariables,
+  ...(buildVariables.length > 0 && { BuildVariables: buildVariables }),
   ...(values.size > 0 && { Values: Object.fromEntries(values) }),
   ...(clusterValues.size > 0 && { ClusterValues: Object.fromEntries(clusterValues) }),
   ...(interpolated.length > 0 && { Interpolated: interpolated }),
@@ -126,7 +130,10 @@ export const releaseOptionsOf = ({
 export function convertStack(
   given: ComposeFile,
   options: StackOptions & MarkedFiles,
-): Omit<ConvertedStack, 'variableNames' | 'spans' | 'fixedVariables' | 'values' | 'clusterValues'> & {
+): Omit<
+  ConvertedStack,
+  'variableNames' | 'spans' | 'fixedVariables' | 'buildVariables' | 'values' | 'clusterValues'
+> & {
   readonly variable: ComposeSecrets;
 } {
   const remarks: string[] = [];

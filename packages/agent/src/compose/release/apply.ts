@@ -167,6 +167,7 @@ function submitRelease(
     KeepsOtherGroups: true,
     RemovedGroups: (previous?.TaskGroups ?? []).flatMap(({ Name }) => (findTaskGroup(job, Name) ? [] : Name)),
     RecreatedGroups: recreatedGroups(plan, request, namespace),
+    NamedGroups: request.named ?? [],
     Commit: request.commit,
     ...(request.files && { Files: filesToRecord(record?.Files ?? undefined, request.files) }),
     ...releaseOptionsOf(stack),

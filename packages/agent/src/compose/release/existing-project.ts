@@ -42,6 +42,8 @@ export interface UpRequest {
   readonly isNamed: boolean;
   /** Set for a release of only some services. */
   readonly selection?: ServiceSelection | undefined;
+  /** The services that the command line names. They start again if they have exited. */
+  readonly named?: readonly string[];
   /** The services that are replaced even if they are unchanged. Empty for all. */
   readonly recreated?: readonly string[] | undefined;
 }

@@ -145,11 +145,14 @@ export async function previewRelease(
     const { Place } = planned?.Annotations?.DesiredTGUpdates?.[Name] ?? {};
     if (isScheduledGroup(group)) return 'would run on its schedule';
     if (group.Count === 0) return 'would have no replicas';
+    const isNamed = request.named?.includes(Name);
     if (runsOnce(group))
-      return before ? 'would run if it or a service that waits for it is replaced' : 'would run';
+      return before && !isNamed ? 'would run if it or a service that waits for it is replaced' : 'would run';
     if (!before || isStoppedGroup(before)) return 'would start';
     if (before.Count === 0) return `would be scaled from 0 to ${group.Count}`;
     if (isReplaced(group)) return `${replaced}: ${reasonsOf(group).join(', ')}`;
+    const live = inspection.record?.Services?.find((each) => each.Name === Name);
+    if (isNamed && live?.Completed && live.Running === 0) return 'would run again';
     const condition = Tasks?.map((task) => conditions.get(task.Name)).find(Boolean);
     if (condition) return `${replaced} only if ${condition}`;
     if (draft.pulled.includes(Name)) return `${replaced} if there is a newer image`;

@@ -193,7 +193,7 @@ export class DockerDriver implements TaskDriver {
   }
 
   async fingerprint(signal: AbortSignal): Promise<DriverFingerprint> {
-    return await this.#fingerprint.read(signal);
+    return await this.#fingerprint.read(signal, this.namespaces);
   }
 
   async start(task: TaskStart, context = unattended): Promise<StartedTask> {

@@ -29,3 +29,16 @@ test('a node keeps containers if its driver can, and its engine is not Podman', 
     [true, false, false],
   );
 });
+
+test('a node shows that Docker creates its network namespaces', async (t) => {
+  const creates = async (SecurityOptions: string[], mayAdopt: boolean): Promise<boolean> => {
+    const engine = { forget: () => {}, info: async () => ({}), read: async () => ({ SecurityOptions }) };
+    const fingerprint = new DockerFingerprint(parsePluginConfig({}), engine as never, true);
+    const { attributes } = await fingerprint.read(t.signal, { mayAdopt });
+    return nodeSupports({ Attributes: attributes }, 'dockerNamespaces');
+  };
+  assert.deepEqual(
+    [await creates([], true), await creates(['name=userns'], true), await creates([], false)],
+    [false, true, true],
+  );
+});

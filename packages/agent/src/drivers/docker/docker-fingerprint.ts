@@ -24,7 +24,7 @@ export class DockerFingerprint {
     this.#keepsContainers = keepsContainers;
   }
 
-  async read(signal: AbortSignal): Promise<DriverFingerprint> {
+  async read(signal: AbortSignal, { mayAdopt = true } = {}): Promise<DriverFingerprint> {
     try {
       // The daemon may have been upgraded.
       this.#engine.forget();
@@ -37,6 +37,7 @@ export class DockerFingerprint {
       this.#wasThere = true;
       const runtimes = Object.keys(system.Runtimes ?? {}).sort();
       const gateway = gatewayOf(bridge);
+      const isRemapped = system.SecurityOptions?.includes('name=userns');
       return {
         health: 'healthy',
         description: 'Healthy',
@@ -48,6 +49,7 @@ export class DockerFingerprint {
           ...(gateway === undefined ? {} : { 'driver.docker.bridge_ip': gateway }),
           ...(isPodman ? { 'driver.docker.engine': 'podman' } : {}),
           ...(this.#keepsContainers && !isPodman ? featureAttribute('keptContainers') : {}),
+          ...(isRemapped || !mayAdopt ? featureAttribute('dockerNamespaces') : {}),
           ...dockerAllowances(this.#plugin),
           // The podman driver checks Podman's limits itself.
           ...(isPodman ? {} : conditionAttributes(dockerConditions(system))),

@@ -5,7 +5,7 @@ import type { Job, Task, TaskGroup } from '@serai/api';
 import { findTaskGroup } from '../alloc.ts';
 import { equalObjects } from '../equality.ts';
 import { jobSpecChanged } from '../job-changed.ts';
-import { pushedImageOf } from '../pushed-images.ts';
+import { parsePushedReference, pushedImageOf } from '../pushed-images.ts';
 import { pinnedReference } from '../release/release.ts';
 import { tasksUpdated } from '../tasks-updated.ts';
 import { itemUses } from './bindings.ts';
@@ -85,6 +85,29 @@ export function serviceChanges(previous: Job | undefined, next: Job): Map<string
     if (text !== '') changes.set(name, text.slice(0, keptChangeLength).toWellFormed());
   }
   return changes;
+}
+
+/** Says whether a release changes the settings that a job shows of a remaining service, and the content of a pushed image. */
+export function publicChanges(previous: Job, next: Job): Record<'hasNewSettings' | 'hasNewImages', boolean> {
+  const before = comparableServices(previous);
+  const differs = (part: (service: Service) => unknown): boolean =>
+    [...comparableServices(next)].some(
+      ([name, now]) => !equalObjects(part(before.get(name) ?? now), part(now)),
+    );
+  return {
+    hasNewSettings: differs((service) => {
+      const { Config, Healthcheck = null } = service.task;
+      const image = parsePushedReference(String(Config?.['image']))?.name ?? Config?.['image'];
+      return [
+        image,
+        Config?.['args'] ?? null,
+        Healthcheck,
+        service.group.Constraints,
+        settingsByKind(service),
+      ];
+    }),
+    hasNewImages: differs(({ task }) => pushedImageOf(task) ?? null),
+  };
 }
 
 /** Describes what a release changes, with one line for each service. */

@@ -173,6 +173,8 @@ interface JobRegistration {
   readonly optionallyPulled?: readonly string[];
   /** The groups that are replaced even if they are unchanged. */
   readonly recreated?: readonly string[];
+  /** The groups that start again even if they are unchanged, and then in the same containers. */
+  readonly restarted?: readonly string[];
   /** For the release of a Compose project, which deploys only what it must: the groups that it leaves alone. */
   readonly kept?: readonly string[];
   readonly trackedVersions: number;
@@ -203,7 +205,7 @@ export function registerJob(
   stamp: Stamp,
 ): { readonly job: Job; readonly evalId: string } {
   const existing = tx.job(of.job.Namespace, of.job.ID);
-  const { kept = [], recreated = [] } = of;
+  const { kept = [], recreated = [], restarted = [] } = of;
   const job = { ...nextVersion(tx, of), SubmitTime: stamp.nowNs, ...(of.origin && { Origin: of.origin }) };
   const evals = jobNeedsEvaluation(job)
     ? [jobEvaluation(job, { triggeredBy: 'job-register', priority: of.evalPriority }, stamp)]
@@ -211,7 +213,8 @@ export function registerJob(
   const evalId = evals[0]?.ID ?? '';
   const indexMatches = of.enforceIndex === undefined || of.enforceIndex === existing?.JobModifyIndex;
   const isPulled = groupsToPull(job).some(({ Name }) => of.pulled.includes(Name));
-  const isForced = isPulled || recreated.length > 0 || (existing && skipsDueGroup(tx, existing, kept));
+  const isForced =
+    isPulled || recreated.length + restarted.length > 0 || (existing && skipsDueGroup(tx, existing, kept));
   const isUnchanged = existing !== undefined && indexMatches && !isForced && !jobSpecChanged(existing, job);
   // A pull or a migration may have failed for a reason outside the job.
   const retries = of.retryFailed || Boolean(existing?.Release && hasFailedDeployment(tx, existing));

@@ -66,11 +66,11 @@ function planControl(state: StateReader, run: Rollout<ControlArgs>): Change | un
   checkNotPaused(state, current);
 
   const changed = withStops(base, (group) => (groups.includes(group) ? stops : isStoppedGroup(group)));
-  const recreated = stops ? [] : groups.filter((group) => runsAgain(group, args)).map(({ Name }) => Name);
-  const selected = withSelection(withRelease(changed, current), current, { recreated, isRestart: true });
+  const restarted = stops ? [] : groups.filter((group) => runsAgain(group, args)).map(({ Name }) => Name);
+  const selected = withSelection(withRelease(changed, current), current, { restarted });
   const passesOn = args.Action === 'restart' && !args.NoDeps;
   const job = passesOn
-    ? withRestartsAfter(selected, current, dependentsOf(state, current, recreated))
+    ? withRestartsAfter(selected, current, dependentsOf(state, current, restarted))
     : selected;
 
   // What the cluster no longer admits can still be stopped.

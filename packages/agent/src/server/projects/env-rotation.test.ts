@@ -118,7 +118,7 @@ async function start(t: TestContext, env: string) {
   /** Releases as the CLI does, which completes this checkout's values from the cluster. */
   const upFromCluster = async (
     services: Record<string, object>,
-    { mayRead = true, status = 'succeeded', shell = {} } = {},
+    { mayRead = true, status = 'succeeded', shell = {}, options = {} } = {},
   ) => {
     const value = async (route: unknown) => {
       if (route === routes.project.get) return cluster.state.job('default', JobID) && (await project.get());
@@ -128,7 +128,7 @@ async function start(t: TestContext, env: string) {
     const request = requestOf(
       await withClusterValues({ client: { value } } as never, read(services, {}, shell)),
     );
-    const Options = { ...request.Options, Files: { Compose: ['compose.yaml'], Env: [] } };
+    const Options = { ...request.Options, ...options, Files: { Compose: ['compose.yaml'], Env: [] } };
     return await project.ends(cluster.call(Project_Release, { ...request, Options }), status);
   };
   /** The CLI of Serai 0.6.0 traces names, and sends no values. */
@@ -544,6 +544,24 @@ test('an unset does not return to a value that the files of the last release no 
   assert.match(await upFromCluster({ web: app }), /Nothing has changed/);
 });
 
+for (const between of ['a rollback', 'a release of one service', 'a rollback that restores a service'])
+  test(`an unset does not return to a retired value after ${between}`, async (t) => {
+    const { write, upFromCluster, set, rollback, reads } = await start(t, 'PW=retired');
+    const both = { web: app, worker: app };
+    const web = { ...app, image: 'app:2' };
+    await upFromCluster(both);
+    await set({ PW: 'rotated' });
+    write('.env', '');
+    const options = between.includes('one') ? { KeptGroups: ['worker'], UsedNames: ['PW'] } : {};
+    await upFromCluster(between.includes('restores') ? { web } : { ...both, web }, { options });
+    if (between.includes('rollback')) await rollback(1);
+
+    await set({}, ['PW']);
+    await reads('rotated', 'rotated');
+    await upFromCluster(both);
+    await reads('rotated', 'rotated');
+  });
+
 for (const isUsed of [true, false])
   test(`a line of .env is built from a stored value that ${isUsed ? 'a' : 'no'} service uses`, async (t) => {
     const { write, upFromCluster, reads } = await start(t, 'URL=u:${PW}@db');
@@ -586,6 +604,29 @@ test('no value of a 0.6.0 release falls to its default, also after a rollback to
   assert.deepEqual((await project.get()).Files?.Compose, ['compose.yaml']);
   await upFromCluster({ web: web('warn') });
   await reads('real', 'warn');
+});
+
+test('no public value of a 0.6.0 release falls to its default', async (t) => {
+  const { write, upFromCluster, upWithoutValues } = await start(t, 'TAG=1\nN=2');
+  const web = { image: 'app:${TAG:-latest}', deploy: { replicas: '${N:-1}' } };
+  await upWithoutValues({ web });
+  write('.env', '');
+  for (const [shell, lost] of [
+    [{ N: '2' }, 'TAG'],
+    [{ TAG: '1' }, 'N'],
+  ] as const)
+    assert.match(
+      await upFromCluster({ web }, { shell, status: 'failed' }),
+      new RegExp(`value of ${lost}, which`),
+    );
+  await upFromCluster({ web }, { shell: { TAG: '2', N: '2' } });
+});
+
+test('a 0.6.0 project that has always used a public default needs no value for it', async (t) => {
+  const { upFromCluster, upWithoutValues } = await start(t, '');
+  const web = (A: string) => ({ image: 'app:${TAG:-1}', environment: { A } });
+  await upWithoutValues({ web: web('old') });
+  await upFromCluster({ web: web('new'), worker: {} });
 });
 
 test("a rollback keeps the values that were added since, and restores its release's defaults", async (t) => {

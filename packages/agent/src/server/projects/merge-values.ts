@@ -11,7 +11,6 @@ import {
   missingSecretError,
   projectVariablePath,
   refilled,
-  spanTexts,
   standInFor,
   standInSuffix,
   unreadableValueError,
@@ -21,6 +20,7 @@ import {
   clusterKeys,
   currentRelease,
   findProject,
+  type ItemKeys,
   isSuccessfulRelease,
   jobOfRelease,
   type ProjectRow,
@@ -53,7 +53,6 @@ export function mergeValues(state: StateReader, job: Job, sources: ValueSources)
   const edits = new Map([...allEdits].filter(([, { value }]) => value !== undefined));
 
   const ofFiles = addItems(project, job, sources);
-  checkNoValueFallsToDefault(project, job, ofFiles, sources);
   const texts = values.textsIn(ofFiles.values());
   const keys = new Map<string, string>();
   const notes: string[] = [];
@@ -99,9 +98,11 @@ export function mergeValues(state: StateReader, job: Job, sources: ValueSources)
 
   for (const [name, edit] of edits) warnings.push(...keptEditWarnings(job, [name, edit], texts, options));
   const Replaced = (project?.Edits ?? []).filter(([name, key]) => (keys.get(name) ?? key) !== key);
+  const others = [...before].filter(([name]) => !variables.has(name));
   return {
     keys,
-    Files: { Keys: [...ofFiles], Replaced },
+    ofFiles,
+    Files: { Keys: [...ofFiles, ...carriedItems(others, texts, { edits, values })], Replaced },
     notes: [...notes, ...unreadItemNotes(values, keys)],
     warnings,
   };
@@ -145,32 +146,20 @@ function addItems(
 }
 
 /**
- * Until a project has recorded its files, it may run with values that it doesn't store by name. Its items don't say
- * whether a text was such a value or a default, so they can't complete a release.
- * @throws AppError `invalid` if the default of a name that the release lacks would replace another text
+ * Returns the files' new keys for the items that a release doesn't have, such as those of other services. They get each
+ * value that was set and that its own items have, so that `env unset` can't return to an older one.
  */
-function checkNoValueFallsToDefault(
-  project: ProjectRow | undefined,
-  job: Job,
-  keys: ReadonlyMap<string, string>,
-  { values, options }: ValueSources,
-): void {
-  const inputs = currentRelease(project)?.Inputs;
-  if (!inputs || inputs.Files || !options.Files) return;
-  const known = Object.keys({ ...options.Values, ...options.ClusterValues });
-  const lost = [...keys].flatMap(([item, key]) => {
-    const live = spanTexts(values.filled(values.keyOf(item)));
-    return [...spanTexts(values.filled(key))].flatMap(([name, text]) =>
-      inputs.Variables.includes(name) && !known.includes(name) && (live.get(name) ?? text) !== text
-        ? name
-        : [],
-    );
+function carriedItems(
+  others: ItemKeys,
+  texts: ReadonlyMap<string, readonly string[]>,
+  { edits, values }: { readonly edits: ReadonlyMap<string, NameEdit>; readonly values: ProjectValues },
+): ItemKeys {
+  const adopted = (name: string) => texts.get(name)?.find((text) => text === edits.get(name)?.value);
+  return others.flatMap(([item, key]) => {
+    const given = values.filled(key);
+    const next = refilled(given, adopted);
+    return next.value === given.value ? [] : [[item, values.add(item, next.value, next.spans)] as const];
   });
-  if (lost.length > 0)
-    throw new AppError(
-      'invalid',
-      `a default would replace the value of ${[...new Set(lost)].join(', ')}, which no release has stored yet: release once with a value in .env or the environment. To print the running values, run "${composeCommand(job, 'env export')}"`,
-    );
 }
 
 /**

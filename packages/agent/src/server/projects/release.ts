@@ -5,6 +5,7 @@ import { decode, type Job, Job_Plan, JobSubmission, make, Project_Release, Relea
 import { AppError } from '#base';
 import {
   bindingsOf,
+  finishedGroups,
   interpolatedName,
   isEnvFileName,
   isInterpolatedKey,
@@ -45,6 +46,7 @@ import { isStopping, placementFailures } from './progress.ts';
 import { awaitRunningDeployment, type Change, type RolloutKind, rolloutKind } from './rollout.ts';
 import type { Rollout } from './rollout-data.ts';
 import { checkSharedWriters, sharedWriteWarnings } from './shared-volumes.ts';
+import { checkNoValueFallsToDefault } from './unstored-values.ts';
 import { awaitsVolume } from './volume-conflicts.ts';
 
 /** The key under which a draft's encrypted items hold its options `Values` and `ClusterValues`, as JSON. */
@@ -132,7 +134,7 @@ function planRelease(
   files.delete(draftValuesKey);
   const kept = keptGroupsOf(given, current, Options);
   const released = withoutGroups(given, kept);
-  const { keys, Files, notes, warnings } = mergeValues(state, released, { files, values, options });
+  const { keys, ofFiles, Files, notes, warnings } = mergeValues(state, released, { files, values, options });
   for (const [key, value] of files) if (isInterpolatedKey(key)) values.add(interpolatedName, value);
 
   const withImages = withKeptImages(given, current, Options.KeptImages ?? []);
@@ -172,9 +174,13 @@ function planRelease(
     pulled: pulledGroups(state, given, Options),
     optionallyPulled: Options.OptionalPullGroups ?? [],
     recreated: Options.RecreatedGroups ?? [],
+    restarted: finishedGroups(current, state.allocsByJob(job.Namespace, job.ID), Options.NamedGroups ?? []),
     kept,
     trackedVersions: context.options.jobTrackedVersions,
   };
+
+  const next = nextVersion(state, registration);
+  if (current) checkNoValueFallsToDefault(project, { current, next, items: ofFiles, values, options });
 
   const store: Change['store'] = (tx, stamp) => {
     const stored = registerJob(tx, registration, stamp).job;
@@ -192,7 +198,7 @@ function planRelease(
     if (files.size + Values.length > 0) values.save(tx);
     return stored;
   };
-  return { job, notes, warnings, store, kept, skipped: skippedGroups(nextVersion(state, registration)) };
+  return { job, notes, warnings, store, kept, skipped: skippedGroups(next) };
 }
 
 /**

@@ -18,7 +18,8 @@ function withSeed(code: string, seedCode = code): Job {
   const Tasks = (web.Tasks ?? []).map((task) =>
     task.Name === 'side' ? { ...task, Name: seed } : { ...task, Leader: true },
   );
-  return { ...job, TaskGroups: [...(job.TaskGroups ?? []), { ...web, Name: seed, Tasks }] };
+  const ReschedulePolicy = { ...must(web.ReschedulePolicy, 'policy'), Attempts: 0, Unlimited: false };
+  return { ...job, TaskGroups: [...(job.TaskGroups ?? []), { ...web, Name: seed, Tasks, ReschedulePolicy }] };
 }
 
 async function start(t: TestContext, OptionalGroups = [seed]) {
@@ -55,6 +56,36 @@ test('an edited value reruns a finished service only if it has no profile, and "
     await project.ends(cluster.call(Project_Control, { JobID, Action: 'start', Services: [seed] }));
     assert.equal(await runs(), expected + 1);
   }
+});
+
+test('a release runs a finished service again only if it names it, and in the same container', async (t) => {
+  const { cluster, release, runs } = await start(t);
+  await release(withSeed('one'), 'a', { NamedGroups: ['web'] });
+  assert.equal(await runs(), 1);
+  await release(withSeed('one'), 'a', { NamedGroups: ['web', seed] });
+  assert.equal(await runs(), 2);
+  await release(withSeed('one'));
+  assert.equal(await runs(), 2);
+  const containers = cluster.state
+    .allocsByJob('default', JobID)
+    .map(({ FirstAllocation }) => FirstAllocation);
+  assert.deepEqual([containers.length, new Set(containers).size], [3, 2]);
+});
+
+test('nothing runs a service a third time after its named second run has failed', async (t) => {
+  const { cluster, project, release, runs } = await start(t);
+  const node = cluster.nodeOf(must(cluster.live(JobID)[0], 'allocation'));
+  const { outcome } = node;
+  node.outcome = (alloc) =>
+    alloc.TaskGroup === seed
+      ? { status: 'failed', healthy: false, event: 'Terminated', exitCode: 1 }
+      : outcome(alloc);
+  await project.ends(
+    project.submit(withSeed('one'), 'a', { OptionalGroups: [seed], NamedGroups: [seed] }),
+    'failed',
+  );
+  await release(withSeed('two', 'one'), 'a', { KeptGroups: [seed] });
+  assert.equal(await runs(), 2);
 });
 
 test('a restart of the whole project leaves a finished service with a profile alone', async (t) => {

@@ -2,8 +2,10 @@
 // Presents a project as its owner thinks of it.
 
 import {
+  type Allocation,
   type IngressRoute,
   type Job,
+  nodeSupports,
   type Project,
   type ProjectItem,
   type ProjectRelease,
@@ -114,6 +116,7 @@ function serviceView(report: ServiceReport, observed: Observations): ProjectServ
       .length,
     RunsOnce: runsOnce(group),
     ...(isStoppedGroup(group) && { IsStopped: true }),
+    KeepsContainers: !live.some((alloc) => losesContainers(state, alloc, group)),
     ...(isScheduledGroup(group) && { Schedule: scheduleView(state, job, group) }),
     ScalingProblem: scalingProblem(job, Name, 2) ?? '',
     Addresses: [...new Set(ports.map(({ HostIP, Value }) => `${HostIP}:${Value}`))],
@@ -121,6 +124,14 @@ function serviceView(report: ServiceReport, observed: Observations): ProjectServ
     ...(reason !== undefined && { StatusReason: reason, StatusSince: Math.round(sinceMs) * 1e6 }),
     ...(Restarts > 0 && { Restarts }),
   };
+}
+
+/** Whether an allocation's containers end with it. */
+function losesContainers(state: StateReader, alloc: Allocation, { Networks }: TaskGroup): boolean {
+  const hasNamespace = Networks?.some(({ Mode }) => Mode !== '' && Mode !== 'host') === true;
+  return (
+    !alloc.FirstAllocation || (hasNamespace && nodeSupports(state.node(alloc.NodeID), 'dockerNamespaces'))
+  );
 }
 
 function scheduleView(state: StateReader, job: Job, group: TaskGroup): ServiceSchedule {

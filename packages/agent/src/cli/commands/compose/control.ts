@@ -4,12 +4,12 @@
 import { type Job, routes } from '@serai/api';
 import { AppError, UsageError } from '#base';
 import { findComposeJob, groupOfService, requireComposeJob, servicesOfProfiles } from '#compose';
-import { findTaskGroup, isClientTerminal, runsOnce, withRestartedDependents } from '#model';
+import { withRestartedDependents } from '#model';
 import { type CommandContext, defineCommand } from '../../command.ts';
 import { suggested } from '../../compose-line.ts';
 import { type Api, connect } from '../../connection/api.ts';
 import type { Flags } from '../../flags.ts';
-import { confirmEvidentLoss, confirmNamedLoss, guardFlags } from '../../guard.ts';
+import { confirmEvidentLoss, confirmUnnamedLoss, guardFlags } from '../../guard.ts';
 import { warnAboutChangedMounts } from './changed-mounts.ts';
 import { awaitProject } from './follow.ts';
 import { wantedAllocs } from './instances.ts';
@@ -60,15 +60,14 @@ async function profileServices(
 
 /** Describes the running containers of services, or without any of all, that their nodes remove when they stop. */
 async function unkeptContainerLines(api: Api, job: Job, services: readonly string[]): Promise<string[]> {
-  const unkept = (await wantedAllocs(api, job.ID))
-    .filter((alloc) => !alloc.FirstAllocation && !isClientTerminal(alloc))
-    .map(({ TaskGroup }) => TaskGroup)
-    .filter(
-      (name) => (services.length === 0 || services.includes(name)) && !runsOnce(findTaskGroup(job, name)),
-    );
+  const project = await api.client.value(routes.project.get, { params: { id: job.ID } });
+  const unkept = (project.Services ?? [])
+    .filter(({ Count, RunsOnce, KeepsContainers }) => Count > 0 && !RunsOnce && !KeepsContainers)
+    .filter(({ Group }) => services.length === 0 || services.includes(Group))
+    .map(({ Name }) => Name);
   if (unkept.length === 0) return [];
   return [
-    `This removes the containers of ${[...new Set(unkept)].sort().join(', ')}, and deletes the files that they have outside their volumes. Containers are not kept for global services, under Podman, or if they started before all servers and their node were upgraded.`,
+    `This removes the containers of ${unkept.sort().join(', ')}, and deletes the files that they have outside their volumes. Containers are not kept for global services, under Podman, with "infra_image" or "userns-remap", or if they started before all servers and their node were upgraded.`,
   ];
 }
 
@@ -106,7 +105,7 @@ const controlCommand = (verb: keyof typeof results, help: string) =>
       const noDeps = flags.bool('no-deps');
       if (job && verb !== 'start') {
         const ended = verb === 'stop' || noDeps ? selected : [...withRestartedDependents(job, selected)];
-        await confirmNamedLoss(context, await unkeptContainerLines(api, job, ended), flags.bool('yes'));
+        await confirmUnnamedLoss(context, await unkeptContainerLines(api, job, ended), flags.bool('yes'));
       }
       if (job)
         return await controlServices(context, api, { id, verb, services: selected, waitSeconds, noDeps });
@@ -119,9 +118,9 @@ const controlCommand = (verb: keyof typeof results, help: string) =>
 export const stop = controlCommand(
   'stop',
   `
-Stops services, or all of a project, and waits until they have exited. They stay stopped, and raise no alert, until
-"compose start", "restart" or "up". Their containers, volumes and replica counts remain. It warns first if
-a container cannot be kept.`,
+Stops services, or all of a project, dependents first, and waits until they have exited. They stay stopped, and raise no
+alert, until "compose start", "restart" or "up". Their containers, volumes and replica counts remain. If a container
+cannot be kept, it asks first, and a script needs -yes.`,
 );
 
 /** The `serai compose start` command. */
@@ -137,7 +136,8 @@ export const restart = controlCommand(
   'restart',
   `
 Stops the containers of services, or all of a project, starts them again, and waits until they are healthy. Changes to
-the files are not applied. A migration runs again only if it is named. It warns first if a container cannot be kept.`,
+the files are not applied. A migration runs again only if it is named. If a container cannot be kept, it asks first,
+and a script needs -yes.`,
 );
 
 /** The `serai compose rm` command. */

@@ -14,6 +14,7 @@ import {
   allocIndex,
   failureOf,
   findServiceTask,
+  findTaskGroup,
   groupRelease,
   isScheduledGroup,
   isStoppedGroup,
@@ -41,7 +42,7 @@ export const command = defineCommand({
   help: 'Lists the instances of the services of a Compose project, with their state, health and published ports. A service that is failing is also named on stderr, with the cause.',
   flags: {
     ...composeGlobalFlags,
-    all: { kind: 'bool', alias: 'a', help: 'Include instances that were stopped or replaced.' },
+    all: { kind: 'bool', alias: 'a', help: 'Include the last instance of each replica that was stopped.' },
     ...dockerPsFlags,
     'no-trunc': ignoredSwitch,
     ...dataFlags,
@@ -61,7 +62,7 @@ export const command = defineCommand({
       (await api.client.value(routes.jobs.allocations, { params: { id }, query: { resources: true } })) ?? [];
     // To Docker Compose, a container that was replaced no longer exists.
     const current = currentAllocs(all).filter(({ DesiredStatus }) => !isForScript || DesiredStatus === 'run');
-    const allocs = flags.bool('all') && !isForScript ? all : current;
+    const allocs = flags.bool('all') && !isForScript ? [...current, ...stoppedReplicas(job, all)] : current;
     const found = await readInstances(api, job, allocs);
 
     const ofJob = { params: { id } };
@@ -154,6 +155,21 @@ export function currentAllocs<T extends Listed>(allocs: readonly T[]): T[] {
     wanted.includes(alloc) &&
     !wanted.some(({ Name, CreateIndex }) => Name === alloc.Name && CreateIndex > alloc.CreateIndex);
   return allocs.filter((alloc) => alloc.ClientStatus === 'running' || isLatest(alloc));
+}
+
+/** Returns the last allocation of each replica that has no current one. As in Docker Compose, `down` leaves none. */
+export function stoppedReplicas<T extends Listed & Pick<AllocListStub, 'TaskGroup'>>(
+  job: Job,
+  allocs: readonly T[],
+): T[] {
+  const last = new Map(
+    allocs.toSorted((a, b) => a.CreateIndex - b.CreateIndex).map((each) => [each.Name, each]),
+  );
+  for (const { Name } of currentAllocs(allocs)) last.delete(Name);
+  return [...last.values()].filter(({ Name, TaskGroup }) => {
+    const group = findTaskGroup(job, TaskGroup);
+    return !job.Stop && group && allocIndex(Name) < (group.StoppedCount ?? group.Count);
+  });
 }
 
 /** Whether an allocation still runs, although it is being stopped or a newer one is to take its place. */

@@ -29,12 +29,13 @@ import { parseFlags } from '../../flags.ts';
 import { kill, restart, rm, start, stop } from './control.ts';
 import { command as down } from './down.ts';
 import { pull } from './images.ts';
+import { command as ps } from './ps.ts';
 import { command as run } from './run.ts';
 import { command as scale } from './scale.ts';
 import { command as up } from './up.ts';
 import { command as version } from './version.ts';
 
-const commands = { up, pull, kill, restart, rm, start, stop, down, run, scale, version };
+const commands = { up, ps, pull, kill, restart, rm, start, stop, down, run, scale, version };
 
 async function scene(t: TestContext, keys = '', attributes = {}) {
   const cluster = await TestCluster.start(t);
@@ -127,22 +128,43 @@ test('a deploy script stops at a missing image, and otherwise goes on with the n
   assert.match(await compose('up --wait=false'), /^0 .*not known yet/s);
 });
 
-test('stop and restart ask first only if a container is not kept, and a script goes on', async (t) => {
+test('stop and restart ask first only if a container is not kept, and a script needs -yes', async (t) => {
   const keeps = featureAttribute('keptContainers');
   const declines = async (): Promise<string> => 'n';
   const kept = await scene(t, '', keeps);
   for (const line of ['up', 'restart', 'stop'])
     assert.match(await kept.compose(line, '1', '', declines), /^0 /);
 
-  for (const { cluster, compose } of [await scene(t), await scene(t, 'deploy: { mode: global }', keeps)]) {
+  const unkept = [
+    await scene(t),
+    await scene(t, 'deploy: { mode: global }', keeps),
+    await scene(t, '', { ...keeps, ...featureAttribute('dockerNamespaces') }),
+  ];
+  for (const { cluster, compose } of unkept) {
     assert.match(await compose('up'), /^0 /);
     const { Version } = cluster.job('shop');
     for (const line of ['restart', 'stop web'])
       assert.match(await compose(line, '1', '', declines), /^1 Canceled/);
+    for (const line of ['restart', 'stop']) assert.match(await compose(line), /^1 .*pass -yes/s);
     assert.equal(cluster.job('shop').Version, Version);
-    assert.match(await compose('stop'), /^0 .*removes the containers of web, and deletes the files/s);
+    assert.match(await compose('stop -yes'), /^0 .*removes the containers of web, and deletes the files/s);
     assert.match(await compose('start', '1', '', declines), /^0 /);
     assert.match(await compose('stop -yes', '1', '', declines), /^0 /);
+  }
+});
+
+test('ps -all lists one instance for each replica', async (t) => {
+  const { compose } = await scene(t, '', featureAttribute('keptContainers'));
+  const count = async (): Promise<number> => (await compose('ps -all')).match(/^web /gm)?.length ?? 0;
+  for (const [line, expected] of [
+    ['up --scale web=2', 2],
+    ['restart', 2],
+    ['scale web=1', 1],
+    ['stop', 1],
+    ['down', 0],
+  ] as const) {
+    assert.match(await compose(line), /^0 /);
+    assert.equal(await count(), expected, line);
   }
 });
 

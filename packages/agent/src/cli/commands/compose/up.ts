@@ -173,6 +173,7 @@ async function releaseOrPreview(
   const request: UpRequest = {
     ...(await upRequest(context, flags, source)),
     selection: services ? { services, keeps: flags.bool('remove-orphans') ? 'declared' : 'all' } : undefined,
+    named,
     recreated: flags.bool('force-recreate') ? named : undefined,
     files: await releaseFiles(context, source),
   };

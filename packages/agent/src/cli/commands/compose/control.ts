@@ -103,7 +103,8 @@ const controlCommand = (verb: keyof typeof results, help: string) =>
       const byProfiles = job && verb !== 'stop' && services.length === 0;
       const selected = byProfiles ? await profileServices(context, flags, job) : services;
       const noDeps = flags.bool('no-deps');
-      if (job && verb !== 'start') {
+      // The servers refuse to restart global services, whose job has no `Release`.
+      if (job && (verb === 'stop' || (verb === 'restart' && job.Release))) {
         const ended = verb === 'stop' || noDeps ? selected : [...withRestartedDependents(job, selected)];
         await confirmUnnamedLoss(context, await unkeptContainerLines(api, job, ended), flags.bool('yes'));
       }

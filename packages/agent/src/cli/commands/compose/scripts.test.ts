@@ -142,10 +142,11 @@ test('stop and restart ask first only if a container is not kept, and a script n
   ];
   for (const { cluster, compose } of unkept) {
     assert.match(await compose('up'), /^0 /);
-    const { Version } = cluster.job('shop');
-    for (const line of ['restart', 'stop web'])
+    const { Version, Release } = cluster.job('shop');
+    for (const line of Release ? ['restart', 'stop web'] : ['stop web']) {
       assert.match(await compose(line, '1', '', declines), /^1 Canceled/);
-    for (const line of ['restart', 'stop']) assert.match(await compose(line), /^1 .*pass -yes/s);
+      assert.match(await compose(line), /^1 .*pass -yes/s);
+    }
     assert.equal(cluster.job('shop').Version, Version);
     assert.match(await compose('stop -yes'), /^0 .*removes the containers of web, and deletes the files/s);
     assert.match(await compose('start', '1', '', declines), /^0 /);

@@ -45,7 +45,8 @@ class Cluster {
     await this.ok(['down', `-data-dir=${this.data}`]);
     const path = join(this.data, 'serai.hcl');
     const addresses = ['http', 'https', 'dns'].map((name) => `${name} = "${this.address}"`).join('\n');
-    const others = readFileSync(path, 'utf8');
+    // A logged read shows that a blocking query has arrived.
+    const others = readFileSync(path, 'utf8').replace('"evidence"', '"all"');
     writeFileSync(path, `${others}\ncatalog {\nenabled = true\naddresses {\n${addresses}\n}\n}\n`);
     await this.ok(['up', `-data-dir=${this.data}`]);
     this.root = readFileSync(join(this.data, 'operator-token'), 'utf8').trim();
@@ -427,7 +428,7 @@ async function execSessions(cluster: Cluster): Promise<void> {
   const shells = async (): Promise<AuditEvent[]> => {
     const { text } = await cluster.http(
       'browser',
-      `GET ${routes.audit.search.path}?kind=shell`,
+      `GET ${routes.audit.search.path}?kind=shell&object=${alloc?.ID}`,
       cluster.root,
     );
     return JSON.parse(text).Calls;

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 // A project with a Docker volume is tied to its node. After `serai restore`, the advice of `attention` brings it back.
+// The audit log returns too.
 
 import assert from 'node:assert/strict';
 import { mkdirSync } from 'node:fs';
@@ -40,6 +41,12 @@ if (isInDockerBox(import.meta.filename))
     daemon.docker('rm', '-f', ...daemon.docker('ps', '-aq').split('\n'));
     daemon.docker('volume', 'rm', 'shop_rows');
     await machine.ok(`restore -yes -name=new -data-dir=${directory}/new -key-file=recovery.key ${target}`);
+
+    const shells = await machine.serai('audit search -kind=shell');
+    assert.match(shells.stdout, /alloc\.exec .*touch/, 'the audit log is in the backup');
+    assert.match(shells.stderr, /restore/, 'the time since the backup is a gap');
+    assert.equal(shells.code, 2);
+    await machine.ok('audit verify');
 
     const advice = await machine.until('attention', /can't be placed/);
     assert.match(advice, /tied to a node that has left the cluster/);

@@ -176,7 +176,7 @@ test('Connect jobs on two machines: denied, allowed, and no request lost', {
   });
 
   await t.test('audit search names a denied caller', async () => {
-    assert.match(await server.ok(['audit', 'search', '-operation=mesh.connect']), /red\/web +mesh\.connect/);
+    assert.match(await server.ok(['audit', 'search', '-operation=mesh.connect']), /red\/web .*mesh\.connect/);
   });
 
   await t.test('explain names the permission that it needs', async () => {

@@ -15,9 +15,9 @@ export interface AclAgent {
   readonly reader: string;
 }
 
-/** Starts an agent with ACLs enabled and creates its tokens. `hcl` is additional configuration. */
+/** Starts an agent with ACLs and the audit log, and creates its tokens. `hcl` is additional configuration. */
 export async function startAclAgent(stage: Stage, hcl = ''): Promise<AclAgent> {
-  const agent = await stage.agent({ hcl: `acl {\n  enabled = true\n}\n${hcl}` });
+  const agent = await stage.agent({ hcl: `acl { enabled = true }\naudit { enabled = true }\n${hcl}` });
   const origin = `http://${agent.address}:4646`;
   const { SecretID: admin } = await eventually('a leader', waitTimeoutMs, () =>
     put<{ SecretID: string }>(`${origin}/v1/acl/bootstrap`, {}).catch(() => undefined),

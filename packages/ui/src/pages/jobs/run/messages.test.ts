@@ -8,6 +8,7 @@ import {
   describePlacementFailure,
   jsonSyntaxErrors,
   parseJobErrors,
+  parsePolicyFailures,
   summarizePlan,
   unsetSensitiveVariables,
 } from './messages.ts';
@@ -81,4 +82,25 @@ test('literal secrets in the source are detected, and references are not', () =>
   assert.equal(containsSecret('token = "{{ with secret }}"'), false);
   assert.equal(containsSecret('APP_KEY = "hunter2hunter2"'), true);
   assert.equal(containsSecret('image = "nginx:1.27"'), false);
+});
+
+test("a policy's description and output are separated from its trace", () => {
+  const trace = 'FALSE - docker-only:2:1 - Rule "main"\n  FALSE - docker-only:3:5 - t.driver is "docker"';
+  const report = [
+    '* docker-only : Result: false',
+    'Description: Tasks run in containers',
+    '"main" is false',
+    'Print messages:\nUse the docker driver.\n\nAsk the platform team.',
+    trace,
+  ];
+  assert.deepEqual(parsePolicyFailures(report.join('\n\n')).failures, [
+    {
+      policy: 'docker-only',
+      line: 3,
+      description: 'Tasks run in containers',
+      message: '"main" is false',
+      output: 'Use the docker driver.\n\nAsk the platform team.',
+      trace,
+    },
+  ]);
 });

@@ -29,7 +29,7 @@ const nothing: AuditRecord = { id: '', ready: undefined, about: () => {}, end: (
 export interface EvidenceRecorder {
   /** @throws AppError `unavailable` if the call must not run, because it could not be recorded */
   admit(call: Pick<AuditedCall, 'kind' | 'weight'>): void;
-  /** Records or counts a decision. A secret or a shell may be handed out once the result has resolved. */
+  /** Records or counts a decision. Its call may be answered once the result has resolved. */
   record(decision: Decision): Promise<void> | undefined;
 }
 

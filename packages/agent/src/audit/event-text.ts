@@ -26,6 +26,9 @@ function list(name: string, values: readonly string[] | undefined): string {
 const optional = (name: string, value: string | undefined): string =>
   value === undefined || value === '' ? '' : `,"${name}":${quoted(value)}`;
 
+/** A command line that was quoted by mistake arrives as one argument, and the rest of it may hold a secret. */
+const programOf = ({ program }: AuditedCall): string | undefined => program?.split(/[\s=]/, 1)[0];
+
 /** The preformatted JSON that the two audit log lines of one API call (received and completed) share. */
 export interface FormattedCall {
   readonly id: string;
@@ -51,7 +54,7 @@ export function formatCall(id: string, call: AuditedCall): FormattedCall {
     `,"request_meta":{"remote_address":${quoted(caller.address)}${optional('user_agent', caller.userAgent)}${optional('relay', caller.relay)}}`;
   const action =
     `"action":{"name":${quoted(call.operation)},"kind":"${call.kind}","entry":"${call.entry}"` +
-    `,"capability":${quoted(call.capability)}${optional('object', call.object)}${optional('job', call.job)}${optional('program', call.program)}${optional('commit', call.commit)}` +
+    `,"capability":${quoted(call.capability)}${optional('object', call.object)}${optional('job', call.job)}${optional('program', programOf(call))}${optional('commit', call.commit)}` +
     optional('object_name', call.objectName) +
     optional('detail', call.detail) +
     optional('effect', jobEffectOf(call.operation)) +

@@ -46,8 +46,11 @@ const renamedRoutes: Readonly<Record<string, string>> = {
   'client.alloc-restart': 'alloc.restart',
   'client.alloc-signal': 'alloc.signal',
   'client.alloc-stats': 'alloc.stats',
+  'consul.kv.key': 'kv.get',
+  'consul.kv.key.none': 'kv.get',
   'consul.kv.key.put': 'kv.put',
   'consul.kv.key.delete': 'kv.delete',
+  'consul.kv.key.delete.none': 'kv.delete',
 };
 
 const deletes = (op: unknown): boolean => String(op).startsWith('delete');
@@ -126,7 +129,7 @@ function nameOfMethod({ name }: Method): string {
  */
 export function operationOfCall(method: Method, args: unknown, route = ''): AuditedOperation {
   const fields = args as Fields;
-  const isConsul = route.startsWith('consul.') && method.access.callers.includes('anyone');
+  const isConsul = /^(consul|kv)\./.test(route) && method.access.callers.includes('anyone');
   const operation = methodsWithVariants[method.name]?.(fields) ?? (isConsul ? route : nameOfMethod(method));
   const isDryRun = fields['DryRun'] === true || (fields['Apply'] as Fields | undefined)?.['DryRun'] === true;
   return { operation, kind: isDryRun ? 'read' : kindOfMethod(operation, method, fields) };

@@ -33,6 +33,8 @@ export async function operatorToken(
   const secret = new Secret((await readFile(path, 'utf8')).trim());
   const transport = connect(agent);
   try {
+    // Otherwise every start would leave a failed bootstrap in the audit log.
+    if (known && (await isKnown(transport.send, secret))) return { token: secret, resetIndex: '' };
     const resetIndex = await bootstrap(transport.send, secret);
     if (resetIndex === undefined) return { token: secret, resetIndex: '' };
     if (!known) await rm(path, { force: true });

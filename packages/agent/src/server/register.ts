@@ -258,14 +258,14 @@ function waits(args: unknown): boolean {
   return ((args as { MinQueryIndex?: number }).MinQueryIndex ?? 0) > 0;
 }
 
-type Running = () => Promise<void> | undefined;
+type Running = (frame: unknown) => Promise<void> | undefined;
 
 /** Wraps a stream so that no frame is sent before the handler has checked permissions, and the call is recorded. */
 function guardedStream(stream: RpcStream, guard: AccessGuard, running: Running): RpcStream {
   return {
     send: (frame) => {
       guard.leave();
-      return running()?.then(() => stream.send(frame)) ?? stream.send(frame);
+      return running(frame)?.then(() => stream.send(frame)) ?? stream.send(frame);
     },
     frames: () => stream.frames(),
     close: () => stream.close(),

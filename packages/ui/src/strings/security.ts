@@ -239,6 +239,7 @@ export const auditStrings = {
   presets: {
     '': 'All events',
     refused: 'Denied',
+    jobs: 'Refused jobs',
     shells: 'Shells',
     secrets: 'Secret reads',
     rights: 'Permission changes and logins',

@@ -2,7 +2,7 @@
 // Works out which servers and periods a copy of the audit log covers, and why it lacks the rest. Pure.
 
 import type { AuditCoverage, AuditGap } from '@serai/api';
-import type { Segment, SegmentStart } from './segment.ts';
+import type { KnownEnd, Segment, SegmentStart } from './segment.ts';
 
 /** A period that a copy lacks. Times are in Unix milliseconds, and `sinceMs` is 0 if it has no known beginning. */
 export interface Gap {
@@ -18,6 +18,8 @@ export interface Gap {
 export interface Copy {
   readonly segments: readonly Segment[];
   readonly dropped: SegmentStart['dropped'];
+  /** The end of what its server has written. */
+  readonly ownEnd: KnownEnd | undefined;
   /** Segments that end before this time are not copied. */
   readonly expiredMs: number;
 }
@@ -35,24 +37,23 @@ const droppedGap = (cause: string): Pick<Gap, 'cause' | 'text'> => ({
   text: dropTexts[cause] ?? cause,
 });
 
-/** Returns the gap that is left if a segment's predecessor is absent or too short. */
-function gapBefore({ start }: Segment, copy: Copy, byName: ReadonlyMap<string, Segment>): Gap | undefined {
-  const { previous, agent: server } = start;
-  const found = previous && byName.get(previous.name);
-  if (!previous || (found?.size ?? 0) >= previous.size) return undefined;
-  const untilMs = previous.end_ms;
+/** Returns the gap that is left if a segment is absent, or shorter than it is known to have been. */
+function gapBefore(end: KnownEnd, copy: Copy, byName: ReadonlyMap<string, Segment>): Gap | undefined {
+  const { name, agent: server, end_ms: untilMs } = end;
+  const found = byName.get(name);
+  if ((found?.size ?? 0) >= end.size) return undefined;
   if (untilMs <= (copy.dropped?.until_ms ?? 0)) return undefined;
 
   const sinceMs = copy.segments
-    .filter((each) => each.start.server_id === start.server_id && each.endMs <= untilMs)
+    .filter((each) => each.start.server_id === end.server_id && each.endMs <= untilMs)
     .reduce((last, { endMs }) => Math.max(last, endMs), 0);
   const period = { server, sinceMs, untilMs };
-  if (found) return { ...period, cause: 'missing', text: `the end of ${previous.name} is missing` };
+  if (found) return { ...period, cause: 'missing', text: `the end of ${name} is missing` };
   if (untilMs < copy.expiredMs) return { ...period, ...droppedGap('retention') };
   // The servers that this one has copied from had deleted it already.
   const drop = copy.segments.find((each) => untilMs <= (each.start.dropped?.until_ms ?? 0))?.start.dropped;
   if (drop) return { ...period, ...droppedGap(drop.cause) };
-  return { ...period, cause: 'missing', text: `${previous.name} is missing` };
+  return { ...period, cause: 'missing', text: `${name} is missing` };
 }
 
 function unrecordedGap({ start, startMs }: Segment): Gap | undefined {
@@ -70,9 +71,15 @@ function unrecordedGap({ start, startMs }: Segment): Gap | undefined {
 export function gapsOf(copy: Copy): Gap[] {
   const { segments, dropped } = copy;
   const byName = new Map(segments.map((segment) => [segment.start.name, segment]));
+  const ends = [copy.ownEnd, ...segments.flatMap(({ start }) => [start.previous, ...(start.stopped ?? [])])]
+    .flatMap((end) => end ?? [])
+    .sort((a, b) => a.size - b.size);
+  // Several servers may have stated the end of one segment.
+  const furthest = new Map(ends.map((end) => [end.name, end]));
   return [
     ...(dropped ? [{ server: '', sinceMs: 0, untilMs: dropped.until_ms, ...droppedGap(dropped.cause) }] : []),
-    ...segments.flatMap((each) => [gapBefore(each, copy, byName) ?? [], unrecordedGap(each) ?? []].flat()),
+    ...[...furthest.values()].flatMap((end) => gapBefore(end, copy, byName) ?? []),
+    ...segments.flatMap((each) => unrecordedGap(each) ?? []),
   ];
 }
 

@@ -319,6 +319,38 @@ test('a deleted or shortened file is a gap without an explanation', async (t) =>
   assert.deepEqual(servers.causes(log, servers.clock.nowMs()), []);
 });
 
+test("the loss of a server's last file is a gap, whether that server runs or is gone", async (t) => {
+  const servers = new Servers(t);
+  const gone = await servers.start('m1');
+  await servers.write(gone, 'shell');
+  servers.clock.set(1_000);
+  let log = await servers.start('m2');
+  await copy(gone, log);
+  await log.noteStopped('id-m1');
+  log = await servers.restart(log, 'm2');
+  assert.deepEqual(servers.causes(log), []);
+
+  for (const [at, causes] of [
+    [0, ['missing']],
+    [2, ['missing', 'missing']],
+  ] as const) {
+    rmSync(pathOf(log, at));
+    await log.store.scan();
+    assert.deepEqual(servers.causes(log), causes);
+  }
+});
+
+test('the arguments of a command that was quoted by mistake are not recorded', async (t) => {
+  const servers = new Servers(t);
+  const log = await servers.start('m1');
+  for (const program of ['PGPASSWORD=canary psql', 'mysql -pcanary']) servers.add(log, { program });
+  await log.flush();
+  assert.deepEqual(readFileSync(pathOf(log), 'utf8').match(/(?<="program":")[^"]*/g), [
+    'PGPASSWORD',
+    'mysql',
+  ]);
+});
+
 test('a server keeps recording when its directory is deleted, and reports the gap', async (t) => {
   const servers = new Servers(t);
   const log = await servers.start('m1');

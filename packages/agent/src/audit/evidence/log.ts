@@ -8,6 +8,7 @@ import type { AuditLogDependencies } from '../audit-log.ts';
 import { SinkQueue } from '../sinks/sink-queue.ts';
 import { type Gap, gapsOf, unwrittenText } from './coverage.ts';
 import { dueToDrop, retentionCondition, retentionWarning } from './retention.ts';
+import { knownEndOf, lastSegmentOf } from './segment.ts';
 import { EvidenceStore } from './store.ts';
 import { SegmentWriter, type WriterOptions } from './writer.ts';
 
@@ -111,7 +112,8 @@ export class EvidenceLog implements Startable {
 
   /** The periods that this server's copy lacks. */
   get gaps(): Gap[] {
-    const copy = { segments: this.store.segments, dropped: this.#writer.dropped, expiredMs: this.expiredMs };
+    const { dropped, end: ownEnd } = this.#writer;
+    const copy = { segments: this.store.segments, dropped, ownEnd, expiredMs: this.expiredMs };
     return [...gapsOf(copy), ...(this.unwritten ? [this.unwritten] : [])];
   }
 
@@ -131,6 +133,14 @@ export class EvidenceLog implements Startable {
   /** Resolves once every queued event has been tried. */
   flush(): Promise<void> {
     return this.#queue.flush();
+  }
+
+  /** Signs where the events of a server that has stopped end, since it may never do that itself. Never rejects. */
+  async noteStopped(serverId: string): Promise<void> {
+    const last = lastSegmentOf(this.store.segments, serverId);
+    if (!last) return;
+    this.#writer.noteStopped(knownEndOf(last));
+    await this.#beginSegment();
   }
 
   /** Checks the retention if the log has grown much since the last check. */
@@ -183,7 +193,7 @@ export class EvidenceLog implements Startable {
   /** If the server stops before it can write again, the next run must know that events are lost. */
   #onFailure(): void {
     const { clock, onFailure } = this.#deps;
-    const sinceMs = this.#writer.lastMs ?? clock.nowMs();
+    const sinceMs = this.#writer.end?.end_ms ?? clock.nowMs();
     this.#failingSinceMs ??= sinceMs;
     this.#onDisk(() => markUnrecorded(this.#options.directory, sinceMs));
     onFailure?.();

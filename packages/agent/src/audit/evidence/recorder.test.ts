@@ -120,3 +120,20 @@ test("a program's writes of one key are counted like repeated reads", () => {
   evidence.stop();
   assert.deepEqual([written.length, total()], [22, 720]);
 });
+
+test('a change is answered once its event is written, and does not fail if that fails', async () => {
+  const write = Promise.withResolvers<void>();
+  const output = {
+    countsReads: true,
+    requireWritable: () => {},
+    write: (_: Decision, isAwaited: boolean) => (isAwaited ? write.promise : undefined),
+  };
+  const evidence = new Evidence(output, new VirtualClock());
+  const outcome = { status: 200 };
+  const [ofChange, ofSecret] = [change, { ...change, ...secret }].map((call) =>
+    evidence.record({ call, outcome }),
+  );
+  assert.ok(ofChange && ofSecret);
+  write.reject(new Error('no space'));
+  await Promise.all([ofChange, assert.rejects(ofSecret, /no space/)]);
+});

@@ -59,8 +59,9 @@ export class Evidence implements EvidenceRecorder {
     const isRead = call.kind === 'read' || (call.kind === 'secret' && outcome.failure !== undefined);
     if (isRead && !isRefusal(outcome)) return this.#countRead(decision);
     if (!this.#isNew(decision)) return undefined;
-    const handsOut = !outcome.failure && (call.kind === 'secret' || call.kind === 'shell');
-    return this.#output.write(decision, handsOut);
+    const written = this.#output.write(decision, !outcome.failure);
+    // A change has happened, so its reply must not say otherwise. The log holds its event, and reports the gap.
+    return call.kind === 'secret' || call.kind === 'shell' ? written : written?.catch(() => {});
   }
 
   /** Writes the counts so far, for a search. Those of routine reads can wait, unless the search asks for them. */

@@ -4,9 +4,13 @@
 // signature, so only the bytes up to the last signature count. Pure.
 
 import { createPublicKey, type KeyObject } from 'node:crypto';
-import { decode, int, ptr, type Static, str, struct } from '@serai/api';
+import { decode, int, list, ptr, type Static, str, struct } from '@serai/api';
 import { AppError } from '#base';
 import { type ChainHead, emptyChain, type HashChain, isSigned, keyId, readLink, signHead } from '../chain.ts';
+
+/** Where a server's newest segment ended at some time. */
+const KnownEnd = struct('KnownEnd', { agent: str, server_id: str, name: str, size: int, end_ms: int });
+export interface KnownEnd extends Static<typeof KnownEnd> {}
 
 /** The first line of a segment. Times are in Unix milliseconds. */
 const SegmentStart = struct('SegmentStart', {
@@ -18,7 +22,9 @@ const SegmentStart = struct('SegmentStart', {
   /** The key that signs it, in PEM. */
   public_key: str,
   /** The end of the server's segment before this one, so that its loss shows. */
-  previous: ptr(struct('PreviousSegment', { name: str, size: int, end_ms: int })),
+  previous: ptr(KnownEnd),
+  /** The same for the last segments of the servers that have stopped since, and may never write another. */
+  stopped: list(KnownEnd),
   /** Set if the server ran without recording from this time until the segment began. */
   unrecorded: ptr(struct('Unrecorded', { since_ms: int })),
   /** Set if the server has deleted its segments that end at or before this time, for `retention` or `space`. */
@@ -35,6 +41,24 @@ export interface Segment {
   /** The number of bytes up to the end of its last signature. */
   readonly size: number;
   readonly head: ChainHead;
+}
+
+export const knownEndOf = ({ start: { agent, server_id, name }, size, endMs }: Segment): KnownEnd => ({
+  agent,
+  server_id,
+  name,
+  size,
+  end_ms: endMs,
+});
+
+/** Returns the segment that a server has written last. */
+export function lastSegmentOf(segments: readonly Segment[], serverId: string): Segment | undefined {
+  const own = segments.filter(({ start }) => start.server_id === serverId);
+  const continued = new Set(own.map(({ start }) => start.previous?.name));
+  return own
+    .filter(({ start }) => !continued.has(start.name))
+    .sort((a, b) => a.startMs - b.startMs)
+    .at(-1);
 }
 
 /** Matches the file name of a segment: its start in Unix milliseconds, and a random part. */

@@ -8,6 +8,9 @@ import { emptyChain, HashChain, keyId } from '../chain.ts';
 import { loadSigningKey } from '../chain-files.ts';
 import type { Sink } from '../sinks/sink.ts';
 import {
+  type KnownEnd,
+  knownEndOf,
+  lastSegmentOf,
   type Segment,
   type SegmentStart,
   type SigningKey,
@@ -23,6 +26,12 @@ const maxSegmentBytes = 16 * 1024 * 1024;
 const maxSegmentAgeMs = 7 * dayMs;
 /** Maximum number of characters under one signature, apart from the first line. Their bytes must fit into one block. */
 const maxSignedLength = 128 * 1024;
+
+/** Maximum number of stopped servers that one segment names, so that its first line stays short. */
+const maxStoppedServers = 8;
+
+type Notes = Pick<SegmentStart, 'unrecorded' | 'dropped' | 'stopped'>;
+const noNotes: Notes = { unrecorded: null, dropped: null, stopped: null };
 
 /** Who writes, and where its signing key is. */
 export interface WriterOptions {
@@ -43,7 +52,7 @@ export class SegmentWriter implements Sink {
   #last: Segment | undefined;
   #isOpen = false;
   /** What the next segment must say at its start. */
-  #notes: Pick<SegmentStart, 'unrecorded' | 'dropped'> = { unrecorded: null, dropped: null };
+  #notes = noNotes;
   /** The lines of the current batch that are already written. */
   #written = 0;
 
@@ -60,9 +69,9 @@ export class SegmentWriter implements Sink {
     return this.#notes.dropped;
   }
 
-  /** The time of the last line that this server has written, in Unix milliseconds. */
-  get lastMs(): number | undefined {
-    return this.#last?.endMs;
+  /** The end of what this server has written. */
+  get end(): KnownEnd | undefined {
+    return this.#last && knownEndOf(this.#last);
   }
 
   /** Call it after the store's first scan. */
@@ -71,19 +80,20 @@ export class SegmentWriter implements Sink {
     const publicKey = createPublicKey(privateKey);
     const publicPem = String(publicKey.export({ type: 'spki', format: 'pem' }));
     this.#key = { privateKey, publicPem, id: keyId(publicKey) };
-    const own = this.#store.segments.filter(({ start }) => start.server_id === this.#options.serverId);
-    const continued = new Set(own.map(({ start }) => start.previous?.name));
-    this.#last = own
-      .filter(({ start }) => !continued.has(start.name))
-      .sort((a, b) => a.startMs - b.startMs)
-      .at(-1);
-    this.#notes = { unrecorded: null, dropped: this.#last?.start.dropped ?? null };
+    this.#last = lastSegmentOf(this.#store.segments, this.#options.serverId);
+    this.#notes = { ...noNotes, dropped: this.#last?.start.dropped ?? null };
   }
 
   /** Ends the current segment, so that the next one states these facts. */
-  note(notes: Partial<Pick<SegmentStart, 'unrecorded' | 'dropped'>>): void {
+  note(notes: Partial<Notes>): void {
     this.#notes = { ...this.#notes, ...notes };
     this.#isOpen = false;
+  }
+
+  /** Ends the current segment, so that the next one states where a stopped server's events end. */
+  noteStopped(end: KnownEnd): void {
+    const others = (this.#notes.stopped ?? []).filter(({ server_id }) => server_id !== end.server_id);
+    this.note({ stopped: [...others, end].slice(-maxStoppedServers) });
   }
 
   async write(lines: readonly string[]): Promise<void> {
@@ -110,18 +120,17 @@ export class SegmentWriter implements Sink {
     // A note that came during the write needs another segment.
     if (notes !== this.#notes) return true;
     this.#isOpen = true;
-    this.#notes = { ...notes, unrecorded: null };
+    this.#notes = { ...noNotes, dropped: notes.dropped };
     return true;
   }
 
   #nextStart(publicPem: string): SegmentStart {
-    const last = this.#last;
     return {
       name: `${Math.floor(this.#clock.nowMs())}-${Buffer.from(this.#random.bytes(4)).toString('hex')}.log`,
       agent: this.#options.agent,
       server_id: this.#options.serverId,
       public_key: publicPem,
-      previous: last ? { name: last.start.name, size: last.size, end_ms: last.endMs } : null,
+      previous: this.end ?? null,
       ...this.#notes,
     };
   }

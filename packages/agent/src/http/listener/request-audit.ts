@@ -101,7 +101,9 @@ export class RequestAudit {
     const { caller, verb, endpoint, operation, kind } =
       this.#call ?? auditedCall(this.#request, this.identity);
     this.#hasMadeCalls = true;
-    this.#isWithServer ||= kind === 'read' || operationOfCall(method, args, operation).kind !== 'read';
+    // The route's own method stands for the request even as a dry run, which is a read.
+    const isOwn = kind === 'read' || method === this.#request.route.by;
+    this.#isWithServer ||= isOwn || operationOfCall(method, args, operation).kind !== 'read';
     const Via: CallSource = {
       Address: caller.address,
       UserAgent: caller.userAgent ?? '',

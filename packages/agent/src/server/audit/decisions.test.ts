@@ -4,7 +4,9 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import {
+  ACLAuthMethod,
   type ACLTokenResponse,
+  type ACLWho,
   type AuditEvent,
   auditActorOf,
   auditOutcomeOf,
@@ -53,6 +55,29 @@ test('a change of access names the person, and what they gained or lost', async 
     ],
   );
   assert.equal(search({ object: alice.AccessorID }).length, 3);
+});
+
+test('each token that goes with a person or an auth method is an event', async (t) => {
+  const { cluster, value, asRoot, token, search } = await audited(t);
+  const admin = await asRoot<ACLTokenResponse>('PUT /v1/acl/token', { Name: 'eve', Type: 'management' });
+  await value(admin.SecretID, 'PUT /v1/acl/token', { Name: 'backdoor', Type: 'management' });
+  await asRoot('DELETE /v1/acl/tokens?user=eve&cascade=true');
+
+  const { AccessorID } = await token('OIDC-company', 'ops');
+  await cluster.server.context.writes.write('test', (tx) => {
+    const Login = { Method: 'company', Rules: [], Users: ['sam'] };
+    tx.put('aclAuthMethods', make(ACLAuthMethod, { Name: 'company' }));
+    tx.put('aclTokens', { ...(tx.get('aclTokens', AccessorID) ?? assert.fail()), Login });
+  });
+  await asRoot('DELETE /v1/acl/auth-method/company');
+  assert.deepEqual(
+    search({ operation: 'token.delete' }).map((each) => `${each.ObjectName}: ${each.Detail}`),
+    [
+      'eve: revokes management',
+      'backdoor: with user eve; revokes management',
+      'sam: with auth-method company; revokes policy ops',
+    ],
+  );
 });
 
 test('a denial names the permission that was missing, or the policy that denies it', async (t) => {
@@ -191,12 +216,15 @@ test('a Consul transaction names its keys, and is denied or failed if it is not 
 });
 
 test("a person is found by the names of their login, whatever their token's name is", async (t) => {
-  const { cluster, ask, asRoot, token, search } = await audited(t);
+  const { cluster, ask, asRoot, policy, token, search } = await audited(t);
   const { AccessorID, SecretID } = await token('OIDC-company', 'none');
   await cluster.server.context.writes.write('test', (tx) => {
     const Login = { Method: 'company', Rules: [], Users: ['8f1c', 'sam@example.com'] };
     tx.put('aclTokens', { ...(tx.get('aclTokens', AccessorID) ?? assert.fail()), Login });
   });
+  await policy('none', 'node { policy = "read" }');
+  const { Tokens } = await asRoot<ACLWho>('GET /v1/acl/who?action=read+on+node');
+  assert.ok(Tokens?.some(({ Name }) => Name === 'OIDC-company (sam@example.com)'));
   await ask(SecretID, 'GET /v1/var/db');
   await asRoot(`DELETE /v1/acl/token/${AccessorID}`);
   assert.deepEqual(search({ user: 'sam@example.com' }).map(auditActorOf), ['sam@example.com']);

@@ -122,5 +122,6 @@ export class AuditReplica implements Startable {
       await clock.sleep(pauseMs, signal);
     }
     this.#followed.delete(id);
+    await this.#deps.evidence?.noteStopped(id);
   }
 }

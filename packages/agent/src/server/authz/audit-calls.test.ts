@@ -6,6 +6,7 @@ import {
   Allocations_Exec,
   Backup_Download,
   CallSource,
+  FileSystem_Stream,
   Job_Register,
   make,
   Variables_Read,
@@ -140,13 +141,25 @@ test('a download is a read of secrets from its first frame, even if it breaks of
   const download = { ...call, method: Backup_Download, args: { VolumeID: 'v1' } };
   await assert.rejects(
     withAudit(auditor, download, async (_, running) => {
-      await running();
+      await running({ Error: null });
       throw new AppError('canceled', 'the caller is gone');
     }),
   );
   assert.deepEqual(
     auditor.decisions.map((each) => [each.call.kind, each.call.object, each.outcome.failure]),
     [['secret', 'v1', undefined]],
+  );
+});
+
+test('a file that the node refuses to send is a denial, not a read', async () => {
+  const auditor = new FakeAuditor();
+  const cat = { ...call, method: FileSystem_Stream, args: { AllocID: 'a1', Path: 't/secrets/pw' } };
+  await withAudit(auditor, cat, async (_, running) => {
+    await running({ Error: { Message: 'Reading secret file prohibited', Code: 403 } });
+  });
+  assert.deepEqual(
+    auditor.decisions.map((each) => each.outcome.failure),
+    ['denied'],
   );
 });
 

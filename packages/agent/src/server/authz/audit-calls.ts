@@ -25,7 +25,7 @@ import {
   refusedJobsOf,
 } from '#audit';
 import { AppError } from '#base';
-import type { RpcContext } from '#rpc';
+import { frameError, type RpcContext } from '#rpc';
 import type { StateReader, StateStore } from '#state';
 import type { AccessGuard } from './guard.ts';
 import type { IncomingCall } from './incoming-call.ts';
@@ -112,7 +112,7 @@ class CallAudit {
     return { ...call, entry: 'rpc', verb: 'RPC', endpoint: method.name, caller };
   }
 
-  /** Records the decision, once. A secret or a shell must wait for the result. */
+  /** Records the decision, once. The reply must wait for the result. */
   decide(outcome: AuditedOutcome, reply?: unknown): Promise<void> | undefined {
     const { method, args } = this.#incoming;
     if (this.#isDecided || lookups.has(method.name) || sourceOf(args)?.IsRecorded) return undefined;
@@ -124,12 +124,14 @@ class CallAudit {
     const { evidence } = this.#services;
     if (isRoutine) return evidence.record({ call: this.#plain, outcome });
 
-    const { failure, secretRead, ...subject } = this.#subject(reply);
+    const { failure, effects = [], ...subject } = this.#subject(reply);
     const call = this.#described(subject, outcome.rights);
     const written = evidence.record({ call, outcome: failure ? { ...outcome, ...failure } : outcome });
-    return secretRead
-      ? evidence.record({ call: { ...call, kind: 'secret', ...secretRead }, outcome: { status: 200 } })
-      : written;
+    if (effects.length === 0 || isRefusal(outcome)) return written;
+    const others = effects.map((effect) =>
+      evidence.record({ call: { ...call, ...effect }, outcome: { status: 200 } }),
+    );
+    return Promise.all([written, ...others]).then(() => {});
   }
 
   /** Whether the call is decided before its first frame. A stream that writes is decided at its end. */
@@ -156,7 +158,7 @@ class CallAudit {
     return subjectOf(method.name, { args, reply, before: this.#before, after });
   }
 
-  #described({ caller, ...subject }: Subject, rights: readonly string[] = []): AuditedCall {
+  #described({ caller, effects: _, ...subject }: Subject, rights: readonly string[] = []): AuditedCall {
     const plain = this.#plain;
     return {
       ...plain,
@@ -171,22 +173,25 @@ class CallAudit {
 }
 
 /**
- * Runs an RPC on a server, and records it. `run` must call `running` before each frame that it sends, and wait for the
+ * Runs an RPC on a server, and records it. `run` must call `running` with each frame before it sends it, and wait for the
  * result.
  */
 export async function withAudit<T, G extends Pick<AccessGuard, 'caller' | 'rights'>>(
   services: AuditServices,
   call: IncomingCall & { readonly guard: G },
-  run: (guard: G, running: () => Promise<void> | undefined) => Promise<T>,
+  run: (guard: G, running: (frame: unknown) => Promise<void> | undefined) => Promise<T>,
 ): Promise<T> {
   const { guard } = call;
   const audit = new CallAudit(services, call, callerOf(guard));
   const record = audit.isLogged ? services.auditor.begin(audit.arrival) : undefined;
   const allowed = (): AuditedOutcome => ({ status: 200, rights: [...guard.rights] });
   let isRunning = false;
-  const running = (): Promise<void> | undefined => {
+  const running = (frame: unknown): Promise<void> | undefined => {
     if (isRunning) return undefined;
     isRunning = true;
+    // A node can still refuse what the server has allowed, as for a file in a task's secrets directory.
+    const error = frameError(frame);
+    if (error) return audit.decide({ ...allowed(), ...outcomeOf(error) });
     return audit.isDecidedEarly ? audit.decide(allowed()) : undefined;
   };
   try {

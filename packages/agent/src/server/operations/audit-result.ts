@@ -2,7 +2,7 @@
 // Writes the result of an operation to the audit log, where the request that started it only shows that it was accepted.
 
 import { type AuditedCall, recordDecision } from '#audit';
-import type { OperationRow } from '#state';
+import { aclToken, type OperationRow, usersOf } from '#state';
 import { kindOf, type OperationContext } from './context.ts';
 
 /** Records an ended operation in its starter's name, unless it succeeded and so its request's entry says it all. */
@@ -11,6 +11,8 @@ export function auditResult(context: OperationContext, row: OperationRow): void 
   const subject = kindOf(context, row)?.auditedAs?.(row.Args);
   if (!subject || (Status === 'succeeded' && Starter)) return;
 
+  const accessorId = Starter && 'ID' in Starter ? Starter.ID : 'server';
+  const users = usersOf(aclToken(context.store.snapshot(), accessorId) ?? { Name: StartedBy });
   const call: AuditedCall = {
     ...subject,
     kind: 'change',
@@ -20,7 +22,7 @@ export function auditResult(context: OperationContext, row: OperationRow): void 
     capability: 'none',
     verb: 'RESULT',
     endpoint: `/v1/operation/${ID}`,
-    caller: { accessorId: Starter && 'ID' in Starter ? Starter.ID : '', name: StartedBy, address: '' },
+    caller: { accessorId, name: StartedBy, users, address: '' },
   };
   const failure = Status === 'canceled' ? 'canceled' : 'operation-failed';
   recordDecision(context, {

@@ -32,4 +32,5 @@ test('a release that fails after it was accepted is audited as failed, under bot
   assert.deepEqual(search({ operation: 'job.register', outcome: 'ok' }).slice(2), [
     'project.environment shop: ',
   ]);
+  assert.equal(serverEvidence.events.at(-1)?.AccessorID, 'server');
 });

@@ -109,17 +109,30 @@ async function askQuestions(laptop: Place, accessor: string): Promise<void> {
     'audit.search denied',
     'agent.reload denied',
   ]);
-  assert.deepEqual(await search(laptop, "-operation='job.*' -outcome=denied", 'object', 'deniedBy'), [
-    'bad Sentinel policy no-bad (hard-mandatory)',
-  ]);
+  assert.deepEqual(
+    await search(laptop, "-kind=change -operation='job.*' -outcome=denied", 'object', 'deniedBy'),
+    ['bad Sentinel policy no-bad (hard-mandatory)'],
+  );
   assert.deepEqual(await search(laptop, '-kind=access -object=alice', 'operation', 'detail'), [
     'token.create grants policy deployer',
   ]);
   // The invitation was redeemed at a follower.
-  assert.deepEqual(await search(laptop, '-kind=access -object=auditor', 'operation', 'detail'), [
-    'pki.create-join-token grants management',
-    'join.claim grants management',
+  const invited = await search(laptop, '-kind=access -object=auditor', 'operation', 'detail');
+  assert.deepEqual(
+    invited.map((text) => text.replace(/for invitation \w+; /, '')),
+    [
+      'pki.create-join-token grants management',
+      'join.claim grants management',
+      'token.create grants management',
+    ],
+  );
+  assert.deepEqual(await search(laptop, "-kind=access -object='Operator of server *'", 'objectName'), [
+    'Operator of server m2',
+    'Operator of server m3',
+    'Operator of server m1',
   ]);
+  assert.deepEqual(await search(laptop, '-operation=token.bootstrap', 'outcome'), ['ok']);
+  assert.deepEqual(await search(laptop, '-operation=node.remove-machine -outcome=ok', 'objectName'), ['m1']);
   assert.ok((await search(laptop, '-kind=read -user=auditor', 'operation')).includes('audit.search'));
   const policy = await ok(laptop, `serai acl policy generate -token=${accessor}`);
   assert.match(policy, /namespace "red".*alloc-exec.*path "nomad\/jobs\/web"/s);
@@ -166,6 +179,21 @@ test("the audit log answers an auditor's questions after a server was destroyed 
     assert.match(tampered.text, /==> m3: \d+-\w+\.log: line \d+ was changed/);
     await ok(m3, 'grep -l carol /var/lib/serai/server/audit/*.log | xargs rm');
     assert.match(await ok(laptop, 'serai audit verify'), /No line was changed/);
+
+    // Only the other servers can say where the destroyed one's events end. Its replacement has the same name.
+    const ofM1 = (
+      await ok(
+        m2,
+        `grep -l '"event_type":"start","name":"[^"]*","agent":"m1"' /var/lib/serai/server/audit/*.log`,
+      )
+    )
+      .trim()
+      .split('\n');
+    const destroyed = ofM1.at(-2) ?? '';
+    await Promise.all(machines.all.map((each) => ok(each, `rm ${destroyed}`)));
+    const deleted = await laptop.sh('serai audit verify');
+    assert.equal(deleted.code, 1, deleted.text);
+    assert.match(deleted.text, /\.log is missing/);
   } catch (error) {
     t.diagnostic(await machines.logs());
     throw error;

@@ -26,6 +26,7 @@ import { type AuditQuery, exportEvents, useAuditSearch } from './search.ts';
 /** The filter of each preset. */
 const presets: Readonly<Record<string, AuditQuery>> = {
   refused: { outcome: 'denied' },
+  jobs: { kind: ['change'], operation: 'job.*', outcome: 'denied' },
   shells: { kind: ['shell'] },
   secrets: { kind: ['secret'] },
   rights: { kind: ['access', 'login'] },

@@ -75,6 +75,9 @@ async function readCluster(
     const perPage = limit > 0 ? Math.min(pageSize, limit + 1 - newest.length) : pageSize;
     const options = { perPage, nextToken, reverse: limit === 0 };
     const { Calls, Coverage, NextToken } = await client.value(routes.audit.search, { query, options });
+    // Such a server ignores most filters, and has only its newest calls.
+    if (!(Date.parse(Coverage.Until) > 0))
+      throw new Error("The server is too old to keep the cluster's audit log. Upgrade it, or pass -local.");
     if (limit > 0) newest.push(...(Calls ?? []));
     else await onEvents(Calls ?? []);
 

@@ -97,7 +97,7 @@ function criteriaOf(context: CommandContext, flags: FlagsOf<typeof command>): Se
   const given = (name: 'accessor' | 'namespace' | 'object' | 'operation' | 'outcome' | 'user') =>
     flags.text(name) || undefined;
   const accessor = given('accessor');
-  if (accessor && !/^([0-9a-f-]+|anonymous|task)$/.test(accessor))
+  if (accessor && !/^([0-9a-f-]+|anonymous|server|task)$/.test(accessor))
     throw new UsageError(`${JSON.stringify(accessor)} is no accessor ID: to search by name, pass -user`);
   return {
     sinceMs: timeOf(context, flags, 'since'),

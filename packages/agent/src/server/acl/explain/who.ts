@@ -33,7 +33,10 @@ export function whoMay(
   const accessOf = accessFinder(state, { action, namespace });
   const acls = new AclCache();
   const tokens = [...state.list('aclTokens')].flatMap((token) => {
-    const { AccessorID, Name, Type, ExpirationTime } = token;
+    const { AccessorID, Type, ExpirationTime, Login } = token;
+    // All logins through one auth method can have the same token name.
+    const user = Login?.Users?.at(-1);
+    const Name = user && !token.Name.includes(user) ? `${token.Name} (${user})` : token.Name;
     const caller = isTokenExpired(token, clock.nowMs()) ? undefined : authorizer.byAccessor(AccessorID);
     const Access = accessOf(caller?.acl ?? denyAll);
     const [first] = Access;

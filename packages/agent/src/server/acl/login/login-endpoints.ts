@@ -10,6 +10,7 @@ import {
   make,
   type ReplyOf,
 } from '@serai/api';
+import { refusedBy } from '#audit';
 import { AppError } from '#base';
 import { authMethod, bindingRulesOf, upsertAclTokens } from '#state';
 import type { Endpoint } from '../../core/endpoint.ts';
@@ -99,9 +100,13 @@ async function logIn(
   const state = store.snapshot();
   const mapped = mapClaims(claims, method);
   const bound = applyBindingRules(state, bindingRulesOf(state, method.Name), mapped);
+  const Users = ['sub', 'email', 'preferred_username'].flatMap((claim) =>
+    typeof claims[claim] === 'string' ? claims[claim].slice(0, maxNameLength) : [],
+  );
   if (!bound) {
     log.warn('authentication failed', { auth_method: method.Name, reason: 'no binding rule matched' });
-    throw new AppError('invalid', 'no role or policy bindings matched');
+    const rule = refusedBy(`no binding rule of ${method.Name} matches ${Users.join(', ')}`);
+    throw new AppError('invalid', 'no role or policy bindings matched', rule);
   }
   const token = make(ACLToken, {
     Name: tokenName(method, mapped.value),
@@ -115,9 +120,6 @@ async function logIn(
   const { row: admitted, secret } = admitToken(token, { at: 0, state }, context);
   const { SealedSecret: _, ...unsealed } = admitted;
   const matched = bindingRulesOf(state, method.Name).filter(({ Selector }) => selects(Selector, mapped));
-  const Users = ['sub', 'email', 'preferred_username'].flatMap((claim) =>
-    typeof claims[claim] === 'string' ? claims[claim].slice(0, maxNameLength) : [],
-  );
   const row = { ...unsealed, Login: { Method: method.Name, Rules: matched.map(({ ID }) => ID), Users } };
   const { index, result } = await writes.write('log in', (tx) => upsertAclTokens(tx, [row]));
   log.info('logged in', { auth_method: method.Name, accessor_id: row.AccessorID });

@@ -9,7 +9,7 @@ import type { AddressInfo } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import type { ACLAuthMethodResponse, ACLTokenResponse } from '@serai/api';
 import { SignJWT } from 'jose';
-import { type AclCluster, aclCluster } from '#testing';
+import { type AclCluster, aclCluster, RecordedEvidence, VirtualClock } from '#testing';
 
 const keys = generateKeyPairSync('ed25519');
 const others = generateKeyPairSync('ed25519');
@@ -31,7 +31,8 @@ interface Made {
 }
 
 async function setUp(t: TestContext, more: object = {}) {
-  const cluster = await aclCluster(t);
+  const serverEvidence = new RecordedEvidence(new VirtualClock());
+  const cluster = { ...(await aclCluster(t, { dependencies: { serverEvidence } })), serverEvidence };
   const { ask, value, root } = cluster;
   for (const Name of ['deploy', 'read']) {
     await value(root, `PUT /v1/acl/policy/${Name}`, { Name, Rules: 'namespace "a" { policy = "read" }' });
@@ -104,7 +105,7 @@ test('an invalid login is rejected', async (t) => {
 });
 
 test('claim values are used literally, never as patterns or expressions', async (t) => {
-  const { rule, token, login, value, root } = await setUp(t);
+  const { rule, token, login, value, root, serverEvidence } = await setUp(t);
   await value(root, 'PUT /v1/acl/policy/team-a', { Name: 'team-a', Rules: '' });
   assert.equal((await rule({ BindName: 'team-${value.project}' })).status, 200);
   const as = async (project: unknown) => {
@@ -116,6 +117,7 @@ test('claim values are used literally, never as patterns or expressions', async 
   for (const project of ['b', '', 'a*', '${value.login}', ['a'], { a: 1 }, undefined]) {
     assert.equal(await as(project), none, JSON.stringify(project));
   }
+  assert.equal(serverEvidence.events.at(-1)?.DeniedBy, 'no binding rule of ci matches x');
   for (const BindName of ['${list.groups}', '${value.a', '${file("/etc/passwd")}']) {
     assert.match((await rule({ BindName })).text, /bind name is invalid/, BindName);
   }

@@ -3,6 +3,8 @@
 
 import {
   ACL_Bootstrap,
+  ACL_DeleteAuthMethods,
+  ACL_DeleteBindingRules,
   ACL_DeleteRolesByID,
   ACL_DeleteTokens,
   ACL_ExchangeOneTimeToken,
@@ -22,12 +24,23 @@ import {
   type JoinTokenStub,
   Pki_CreateJoinToken,
   type ReplyOf,
+  ServerJoin_OperatorToken,
 } from '@serai/api';
 import { parsePolicy } from '#acl';
-import { aclPolicy, aclToken, type StateReader, usersOf } from '#state';
+import {
+  aclPolicy,
+  aclToken,
+  aclTokenBySecretHash,
+  affectedBy,
+  type Referenced,
+  type StateReader,
+  secretHash,
+  usersOf,
+} from '#state';
 import {
   type Describer,
   describer,
+  type Effect,
   named,
   type States,
   type Subject,
@@ -67,9 +80,11 @@ const tokenObject = (tokens: readonly Pick<ACLToken, 'AccessorID' | 'Name'>[], s
   objectName: [...new Set(tokens.flatMap((token) => namesOf(token, states)))].join(', '),
 });
 
-function tokenSubject(tokens: readonly ACLToken[], states: States): Subject {
+type Token = Grants & Pick<ACLToken, 'AccessorID' | 'Name' | 'ExpirationTime'>;
+
+function tokenSubject(tokens: readonly Token[], states: States): Subject {
   const { before } = states;
-  const changeOf = (token: ACLToken): string => {
+  const changeOf = (token: Token): string => {
     const stored = aclToken(before, token.AccessorID);
     return sentence(
       difference(stored ? grantsOf(stored, before) : [], grantsOf(token, before)),
@@ -79,6 +94,41 @@ function tokenSubject(tokens: readonly ACLToken[], states: States): Subject {
   };
   return { ...tokenObject(tokens, states), detail: sentence(...tokens.map(changeOf)) };
 }
+
+/** Returns the event of a token that a call has created on the side, if it has. */
+function creation(token: Token | undefined, cause: string, states: States): Effect[] {
+  if (!token || aclToken(states.before, token.AccessorID)) return [];
+  const { detail, ...subject } = tokenSubject([token], states);
+  return [{ ...subject, kind: 'access', operation: 'token.create', detail: sentence(cause, detail) }];
+}
+
+/** Maximum number of tokens that are deleted with another object and get an audit event each. The others share one. */
+const maxRecordedDependents = 1_000;
+
+/** Returns the events of the tokens that were deleted with these objects, apart from those that are `known`. */
+function deletedWith(targets: readonly Referenced[], states: States, known: readonly Token[] = []): Effect[] {
+  const { before, after } = states;
+  if (before.tableIndex('aclTokens') === after.tableIndex('aclTokens')) return [];
+  const deleted = targets.flatMap((target) =>
+    affectedBy(before, target, { nowMs: 0, spared: '' }).flatMap(({ is }) => {
+      const token = is?.kind === 'token' && !aclToken(after, is.name) && aclToken(before, is.name);
+      return token && !known.includes(token) ? [{ token, cause: `with ${target.kind} ${target.name}` }] : [];
+    }),
+  );
+  const event = { kind: 'access', operation: 'token.delete' } as const;
+  const rest = deleted.length - maxRecordedDependents;
+  return [
+    ...deleted.slice(0, maxRecordedDependents).map(({ token, cause }) => ({
+      ...event,
+      ...tokenObject([token], states),
+      detail: sentence(cause, difference(grantsOf(token, before), [])),
+    })),
+    ...(rest > 0 ? [{ ...event, object: '*', objectName: '', detail: `${rest} more tokens` }] : []),
+  ];
+}
+
+const targetsOf = (kind: Referenced['kind'], names: readonly string[] | null): Referenced[] =>
+  (names ?? []).map((name) => ({ kind, name }));
 
 function loginSubject(token: ACLToken | null | undefined, detail: string, states: States): Subject {
   if (!token) return {};
@@ -166,8 +216,15 @@ export const accessDescribers: readonly (readonly [string, Describer])[] = [
       ...tokenObject(tokens, facts),
       ...(User && { objectName: User }),
       detail: difference(revoked, []),
+      effects: deletedWith(User ? targetsOf('user', [User]) : targetsOf('token', AccessorIDs), facts, tokens),
     };
   }),
+  describer(ACL_DeleteAuthMethods, (facts) => ({
+    effects: deletedWith(targetsOf('auth-method', facts.args.Names), facts),
+  })),
+  describer(ACL_DeleteBindingRules, (facts) => ({
+    effects: deletedWith(targetsOf('binding-rule', facts.args.ACLBindingRuleIDs), facts),
+  })),
   describer(ACL_UpsertPolicies, ({ args, reply, before }) => ({
     // The rules of a rejected policy may not parse.
     detail: reply && sentence(...(args.Policies ?? []).map((policy) => policyChange(policy, before))),
@@ -205,8 +262,16 @@ export const accessDescribers: readonly (readonly [string, Describer])[] = [
     object: reply?.Stub?.ID ?? '',
     ...admission(args),
   })),
-  describer(Join_Claim, ({ args, before }) => {
+  describer(Join_Claim, (facts) => {
+    const { args, reply, before, after } = facts;
     const token = before.get('joinTokens', args.TokenID);
-    return token ? admission({ ...token, NodeName: args.NodeName }) : {};
+    if (!token) return {};
+    const secret = reply?.Context?.SecretID;
+    const made = secret ? aclTokenBySecretHash(after, secretHash(secret)) : undefined;
+    const effects = creation(made, `for invitation ${args.TokenID}`, facts);
+    return { ...admission({ ...token, NodeName: args.NodeName }), effects };
   }),
+  describer(ServerJoin_OperatorToken, (facts) => ({
+    effects: creation(aclToken(facts.after, facts.args.ServerID), `for server ${facts.args.Name}`, facts),
+  })),
 ];

@@ -15,9 +15,12 @@ export interface Subject
   readonly caller?: Partial<AuditedCaller>;
   /** Set if the reply reports that the call was not applied. */
   readonly failure?: Pick<AuditedOutcome, 'failure' | 'deniedBy'>;
-  /** Set if the reply of a write has also given away a secret, which is an event of its own. */
-  readonly secretRead?: Pick<AuditedCall, 'operation' | 'detail'>;
+  readonly effects?: readonly Effect[];
 }
+
+/** Something else that a call has done, and that is an event of its own, such as a token that went with its issuer. */
+export type Effect = Pick<AuditedCall, 'kind' | 'operation' | 'detail'> &
+  Pick<Subject, 'object' | 'objectName'>;
 
 /** A call, its reply if it has succeeded, and the state before and after it. */
 export interface Facts<Args, Reply> {

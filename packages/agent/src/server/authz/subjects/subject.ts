@@ -8,6 +8,7 @@ import {
   Job_Register,
   Job_Revert,
   Job_Scale,
+  Node_Remove,
   Node_UpdateDrain,
   Node_UpdateEligibility,
   Project_Env,
@@ -18,6 +19,7 @@ import {
   Variables_Apply,
   Variables_Read,
 } from '@serai/api';
+import { projectVariablePath } from '#model';
 import { hasReason } from '#rpc';
 import { accessDescribers } from './access.ts';
 import {
@@ -78,12 +80,18 @@ const describers: ReadonlyMap<string, Describer> = new Map([
     const isLock = args.Op.startsWith('lock');
     const stored = reply?.Conflict ?? (isLock ? reply?.Output : undefined);
     const isShown = Object.keys(stored?.Items ?? {}).length > 0;
+    const read = {
+      kind: 'secret',
+      operation: 'variable.get',
+      detail: `index ${stored?.ModifyIndex}`,
+    } as const;
     return {
       detail: sentence(isLock && args.Op, reply?.Output && `index ${reply.Output.ModifyIndex}`),
-      ...(isShown && { secretRead: { operation: 'variable.get', detail: `index ${stored?.ModifyIndex}` } }),
+      effects: isShown ? [read] : [],
     };
   }),
   describer(Project_Env, ({ args }) => ({
+    objectName: projectVariablePath(args.JobID),
     detail: sentence(named('sets', Object.keys(args.Items ?? {})), named('unsets', args.Unset)),
   })),
   describer(Allocations_Exec, ({ args: { Cmd, Container, Action, Port, Task } }) => ({
@@ -108,6 +116,7 @@ const describers: ReadonlyMap<string, Describer> = new Map([
   describer(Node_UpdateDrain, ({ args }) => ({
     detail: args.DrainStrategy ? 'starts the drain' : 'ends the drain',
   })),
+  describer(Node_Remove, ({ reply }) => (reply ? { objectName: reply.Name } : {})),
   describer(Node_UpdateEligibility, ({ args }) => ({ detail: args.Eligibility })),
 ]);
 

@@ -10,7 +10,7 @@ const policiesOfRoles = (state: StateReader, { Roles }: AclTokenRow): string[] =
   (Roles ?? []).flatMap(({ ID }) => state.get('aclRoles', ID)?.Policies?.map(({ Name }) => Name) ?? []);
 
 /** Returns the names of the person who has a token: those of the login, or else the token's or its invitation's. */
-export function usersOf({ Login, Name }: AclTokenRow): readonly string[] {
+export function usersOf({ Login, Name }: Pick<AclTokenRow, 'Login' | 'Name'>): readonly string[] {
   return Login?.Users ?? (Name === '' ? [] : [Name.replace(/ \(invitation \w+\)$/, '')]);
 }
 

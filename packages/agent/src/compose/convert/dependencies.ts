@@ -8,7 +8,7 @@ import { rejection } from './key-warnings.ts';
 import { completedCondition, dependenciesOf, healthTestOf } from './restart.ts';
 import type { ComposeService, ProjectContext } from './service-context.ts';
 
-type Context = Pick<ProjectContext, 'services' | 'file' | 'findings'>;
+type Context = Pick<ProjectContext, 'services' | 'file' | 'findings' | 'selected'>;
 
 /** An entry of a service's `depends_on` or `links` that names a service of the job. */
 interface Dependency {
@@ -55,7 +55,8 @@ function readySign({ network, ports, section }: ComposeService): string {
 }
 
 /** Reports what a dependency loses, and returns the part that its service's group waits for, if any. */
-function groupDependency(given: Dependency, { services, file, findings }: Context): Dependency | undefined {
+function groupDependency(given: Dependency, context: Context): Dependency | undefined {
+  const { services, file, findings, selected } = context;
   const { service, other, condition, restarts } = given;
   const remark = (text: string): void =>
     void findings.push({ kind: 'difference', text: `${service.name}: ${text}` });
@@ -64,7 +65,13 @@ function groupDependency(given: Dependency, { services, file, findings }: Contex
       rejection({ file, serviceName: service.name }, `depends_on.${other.name}.${key}`, problem),
     );
 
-  if (condition !== 'started' && isOptionalDependency(service.section, other.name))
+  const isOptional = condition !== 'started' && isOptionalDependency(service.section, other.name);
+  const isSelected = services.some(
+    ({ name, group }) => group === other.group && (selected?.includes(name) ?? true),
+  );
+  // Docker Compose doesn't wait for it while its profile is off, even if it has a container.
+  if (isOptional && !isSelected && other.section['profiles']) return undefined;
+  if (isOptional && isSelected)
     reject(
       'required',
       `"required: false" would let it start although ${other.name} fails, but that fails the release`,

@@ -117,6 +117,8 @@ export interface StackOptions {
   readonly concealedLiterals?: readonly string[] | undefined;
   /** The `pathSources` of earlier releases. */
   readonly earlierPathSources?: Readonly<Record<string, readonly string[] | null>> | null | undefined;
+  /** The services that the command selects, if the others are converted only because they share the job. */
+  readonly selected?: readonly string[] | undefined;
   /** Whether a service is replaced on request. */
   readonly isRecreated?: (service: string) => boolean;
   /** The destinations of the uploads that are this machine's data, and stay here. */

@@ -164,6 +164,7 @@ function optionsOf(inspection: Inspection): ComposeProject {
   return {
     ...source,
     profiles: request.profiles,
+    selected: request.selection?.services,
     namespace: inspection.namespace,
     volumes,
     earlier,

@@ -46,12 +46,13 @@ export function selectServices(
   const unknown = names.find((name) => !Object.hasOwn(all, name));
   if (unknown !== undefined)
     throw new UsageError(`there is no service "${unknown}": the project has ${Object.keys(all).join(', ')}`);
+  const { leftOut } = resolveCompose({ ...source, named: names }).file;
   const selected = new Set(names);
   for (const name of withDependencies ? selected : []) {
     const service = mappingOf(all[name]);
     // An optional dependency does not turn its profile on.
     const isOptional = (other: string): boolean =>
-      isOptionalDependency(service, other) && Boolean(all[other]?.['profiles']);
+      isOptionalDependency(service, other) && leftOut.includes(other);
     for (const other of [...dependenciesOf(service).keys(), networkOwnerOf(service) ?? ''])
       if (Object.hasOwn(all, other) && !isOptional(other)) selected.add(other);
   }

@@ -60,8 +60,10 @@ export const command = defineCommand({
 
     const all =
       (await api.client.value(routes.jobs.allocations, { params: { id }, query: { resources: true } })) ?? [];
-    // To Docker Compose, a container that was replaced no longer exists.
-    const current = currentAllocs(all).filter(({ DesiredStatus }) => !isForScript || DesiredStatus === 'run');
+    // To Docker Compose, a container that was replaced no longer exists, nor does any after `down`.
+    const current = currentAllocs(all)
+      .filter(({ DesiredStatus }) => !isForScript || DesiredStatus === 'run')
+      .filter(({ ClientStatus }) => !job.Stop || ClientStatus === 'running');
     const allocs = flags.bool('all') && !isForScript ? [...current, ...stoppedReplicas(job, all)] : current;
     const found = await readInstances(api, job, allocs);
 

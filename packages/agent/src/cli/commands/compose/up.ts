@@ -169,7 +169,10 @@ async function releaseOrPreview(
   );
 
   const services =
-    named.length > 0 && selectServices(source, named, { withDependencies: !flags.bool('no-deps') });
+    named.length > 0 &&
+    selectServices({ ...source, profiles: flags.list('profile') }, named, {
+      withDependencies: !flags.bool('no-deps'),
+    });
   const request: UpRequest = {
     ...(await upRequest(context, flags, source)),
     selection: services ? { services, keeps: flags.bool('remove-orphans') ? 'declared' : 'all' } : undefined,

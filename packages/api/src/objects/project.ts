@@ -233,6 +233,8 @@ export const ReleaseOptions = struct('ReleaseOptions', {
   Values: opt(map(str)),
   /** Those that it has taken from the cluster instead, as it has used them. */
   ClusterValues: opt(map(str)),
+  /** The values that each variable is built from in `.env`, and those in each item that is a mounted env file. */
+  Copies: opt(map(map(str))),
   /** For a release of some services: the names that those use. What the cluster stores under any other stays. */
   UsedNames: opt(list(str)),
   /** The names that have filled each item. A route's secret option has no key yet, so `=<its value>` stands for it. */

@@ -137,6 +137,7 @@ export function convertCompose(source: ComposeProject): ConvertedStack {
     buildVariables: [...marks.outside].flatMap(({ name, path }) => (/\.build\b/.test(path) ? name : [])),
     values: used.given,
     clusterValues: new Map([...unreadEnvFiles(file, source.cluster, used), ...used.ofCluster]),
+    copies: copiesOf(source, file, used, variable.mountedFiles),
     // An unset variable may have a default in some of its uses.
     variableNames: { filled: [...filled.difference(missing)].sort(), unset: [...missing] },
     findings: rankedFindings([
@@ -182,6 +183,25 @@ export function namesUsedBy(
   const names = [...traced, ...written, ...passedVariables(own, ({ build }) => mappingOf(build)['args'])];
   for (const name of names) used.use(name);
   return [...new Set([...names, ...used.given.keys(), ...used.ofCluster.keys()])];
+}
+
+/** Returns the values that each variable is built from, and those in each mounted env file that the project reads. */
+function copiesOf(
+  { files, envPaths = [] }: ComposeProject,
+  { services }: ComposeFile,
+  used: UsedValues,
+  mountedFiles: ReadonlyMap<string, string>,
+): ConvertedStack['copies'] {
+  const copies = new Map([...used.given.keys()].map((name) => [name, used.partsOf(name)]));
+  const paths = [...envPaths, ...envFilePaths(services)].map((path) => files?.absolute(path));
+  for (const [key, path] of [...mountedFiles].filter(([, each]) => paths.includes(each)))
+    try {
+      copies.set(key, { ...files?.envFile(path) });
+    } catch {
+      // It has the raw format, or needs a variable of its service.
+      copies.set(key, { ...files?.envFile(path, true) });
+    }
+  return new Map([...copies].filter(([, values]) => Object.keys(values).length > 0));
 }
 
 /** Adds the labels of each service's `label_file` to its own, with marks. */

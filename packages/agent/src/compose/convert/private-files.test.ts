@@ -105,6 +105,7 @@ for (const mount of ['.:/app', './.env:/app/.env:ro'])
 
     rmSync(path);
     assert.deepEqual([refusals(job).map(({ kind }) => kind), refusals()], [['error'], []]);
+    assert.doesNotMatch(refusals(job)[0]?.text ?? '', /empty/);
     writeFileSync(path, '');
     assert.deepEqual(refusals(job), []);
   });

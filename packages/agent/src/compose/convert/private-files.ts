@@ -40,8 +40,11 @@ function mountPrivateFile(path: string, target: string, mounts: Mounts): void {
   const found = localFile(path);
   if (!found?.bytes)
     throw new AppError('invalid', `${path} is unreadable, or too large to encrypt: move it out of the mount`);
-  const add = (value: string): string =>
-    secrets.addOwn(serviceName, `${mountedFileItemPrefix}${target}`, { value });
+  const add = (value: string): string => {
+    const key = secrets.addOwn(serviceName, `${mountedFileItemPrefix}${target}`, { value });
+    secrets.mountedFiles.set(key, path);
+    return key;
+  };
   mountSecretFile({ ...found, bytes: found.bytes }, { add, target }, mounts);
 }
 
@@ -54,7 +57,7 @@ export function checkEnvFilesStay({ source, target }: ComposeMount, { context }:
     const place = posix.join(target, below);
     if (earlierSourceOf(place, context).startsWith('secrets/'))
       remark(
-        `would lose ${place}, since ${path} does not exist: add that file, or an empty one if the service doesn't read it`,
+        `would lose ${place}, since ${path} does not exist: copy it from the checkout that released it, or mount only the paths that the service needs`,
         'error',
       );
   }

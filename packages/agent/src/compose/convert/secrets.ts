@@ -33,6 +33,8 @@ export class ComposeSecrets {
   readonly backupWords: { service: string; use: Resolved; text: string }[] = [];
   /** The variables that stand for words, each with how the files write that word, if that is known. */
   readonly words: { service: string; variable: string; use: Resolved | undefined }[] = [];
+  /** The absolute path of each mounted file that is an item, by its key. */
+  readonly mountedFiles: Map<string, string> = new Map();
   readonly #path: string;
   readonly #items = new Map<string, ComposeSecretSource>();
   /** What each key stands for. */

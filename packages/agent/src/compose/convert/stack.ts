@@ -58,6 +58,8 @@ export interface ConvertedStack {
   readonly values: ReadonlyMap<string, string>;
   /** Those that it has taken from the cluster instead. */
   readonly clusterValues: ReadonlyMap<string, string>;
+  /** The values that each variable is built from in `.env`, and those in each item that is a mounted env file. */
+  readonly copies: ReadonlyMap<string, Readonly<Record<string, string>>>;
   /** What was changed or omitted, the most important first. */
   readonly findings: readonly Finding[];
   /** Why sites that the project's own proxy serves would not work. The findings include them. */
@@ -112,6 +114,7 @@ export const releaseOptionsOf = ({
   buildVariables,
   values,
   clusterValues,
+  copies,
 }: ConvertedStack): ReleaseOptions => ({
   OptionalGroups: optional,
   Variables: variableNames.filled,
@@ -123,6 +126,7 @@ export const releaseOptionsOf = ({
   ...(buildVariables.length > 0 && { BuildVariables: buildVariables }),
   ...(values.size > 0 && { Values: Object.fromEntries(values) }),
   ...(clusterValues.size > 0 && { ClusterValues: Object.fromEntries(clusterValues) }),
+  ...(copies.size > 0 && { Copies: Object.fromEntries(copies) }),
   ...(interpolated.length > 0 && { Interpolated: interpolated }),
 });
 
@@ -132,7 +136,7 @@ export function convertStack(
   options: StackOptions & MarkedFiles,
 ): Omit<
   ConvertedStack,
-  'variableNames' | 'spans' | 'fixedVariables' | 'buildVariables' | 'values' | 'clusterValues'
+  'variableNames' | 'spans' | 'fixedVariables' | 'buildVariables' | 'values' | 'clusterValues' | 'copies'
 > & {
   readonly variable: ComposeSecrets;
 } {

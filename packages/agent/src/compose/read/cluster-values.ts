@@ -59,6 +59,14 @@ export class UsedValues {
     return own;
   };
 
+  /** Returns the values that a line of .env has built a used variable from, directly or through other lines. */
+  partsOf(name: string): Record<string, string> {
+    const names = new Set([name]);
+    for (const each of names) for (const part of this.#references?.get(each) ?? []) names.add(part);
+    names.delete(name);
+    return Object.fromEntries([...this.ofCluster, ...this.given].filter(([each]) => names.has(each)));
+  }
+
   #fromCluster(name: string): string | undefined {
     const value = getOwn(this.#cluster.values, name);
     if (value === undefined) return undefined;

@@ -26,6 +26,7 @@ import {
   updateProject,
   withCurrentRelease,
 } from '#state';
+import { checkCopy } from './project-copies.ts';
 import type { ProjectValues } from './project-values.ts';
 
 /** A value that was set by its name. */
@@ -129,15 +130,20 @@ export function withClusterValues(state: StateReader, job: Job, values: ProjectV
   );
 }
 
-/** Returns notes for a rollback to `job`: which values stay as they were set in the cluster, and which old ones return. */
+/**
+ * Returns notes for a rollback to `job`: which values stay as they were set in the cluster, and which old ones return.
+ * @throws AppError `conflict` if an old one would return in a copy
+ */
 export function keptValueNotes(state: StateReader, job: Job, values: ProjectValues): string[] {
   const project = findProject(state, job.Namespace, job.ID);
   const edits = nameEdits(project, values);
   const stored = state.jobVersion(job.Namespace, job.ID, job.Version);
   const own = bindingsOf(stored && withRoutesInItems(state, stored, values));
   const kept = [...bindingsOf(job)].filter(([name, key]) => own.get(name) !== key);
-  const fixed =
-    successfulReleaseOf(project, job)?.Inputs.Fixed?.filter((name) => edits.get(name)?.value) ?? [];
+  const { Fixed, Values, Copies = [] } = successfulReleaseOf(project, job)?.Inputs ?? {};
+  const keys = new Map(Values);
+  for (const copy of Copies) checkCopy(copy, values, values.stored.get(keys.get(copy[1]) ?? ''));
+  const fixed = Fixed?.filter((name) => edits.get(name)?.value) ?? [];
   return [
     ...kept.map(([name]) => `${name} keeps the value that was set in the cluster`),
     ...fixed.map((name) => `${name} has its earlier value where only a release can change it`),

@@ -47,6 +47,8 @@ export class ProjectValues {
   /** The names that have filled each stored key. A literal has none, and a value of unknown origin has no entry. */
   readonly spans: Map<string, readonly ValueSpan[]>;
   readonly nameEdits: readonly NameEditRow[];
+  /** The copies of values that the current release has. */
+  readonly copies: NonNullable<ReleaseRow['Inputs']['Copies']>;
   /** See `ProjectRow.Refilled`. */
   readonly refilled: Set<string>;
   readonly #context: Context;
@@ -70,6 +72,7 @@ export class ProjectValues {
     const named = project?.NameEdits?.flatMap(keysOfEdit) ?? [];
     const intact = named.every((key) => this.stored.has(key)) ? project : undefined;
     this.nameEdits = intact?.NameEdits ?? [];
+    this.copies = currentRelease(project)?.Inputs.Copies ?? [];
     this.refilled = new Set(intact?.Refilled);
     this.#keys = new Set([...(project?.Keys ?? []), ...named]);
     // Anyone who submits the job can make it name a key.

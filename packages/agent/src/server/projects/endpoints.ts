@@ -183,7 +183,7 @@ async function startRelease(
       'invalid',
       `its commit and the names of its files and variables exceed ${maxReleaseNoteBytes} bytes`,
     );
-  const { Source = '', Interpolated, Values, ClusterValues, Spans: _, ...settings } = Options;
+  const { Source = '', Interpolated, Values, ClusterValues, Copies, Spans: _, ...settings } = Options;
   if (Buffer.byteLength(JSON.stringify(settings)) > maxReleaseOptionBytes)
     throw new AppError('invalid', `its options exceed ${maxReleaseOptionBytes} bytes`);
 
@@ -191,7 +191,7 @@ async function startRelease(
   const { job: Job, source, items } = withConcealedRoutes(given);
   const submission = keptSubmission(context, make(JobSubmission, { Source: source }));
   const parts = items.size > 0 ? interpolatedItems(Interpolated ?? []) : [];
-  const byName = JSON.stringify({ Values, ClusterValues });
+  const byName = JSON.stringify({ Values, ClusterValues, Copies });
   if (Buffer.byteLength(byName) > maxProjectEnvironmentBytes)
     throw new AppError('invalid', `its variables and env files exceed ${maxProjectEnvironmentBytes} bytes`);
   const values = Object.fromEntries([...items, ...parts, [draftValuesKey, byName]]);

@@ -32,6 +32,7 @@ import type { AccessGuard } from '../authz/guard.ts';
 import type { Args, Reply } from '../core/endpoint.ts';
 import { namespaceOf } from '../core/query.ts';
 import { stampFor } from '../core/stamp.ts';
+import { holdersOf } from '../jobs/project-copies.ts';
 import { storedValues } from '../jobs/project-edits.ts';
 import { ProjectValues } from '../jobs/project-values.ts';
 import type { ProjectContext } from './context.ts';
@@ -72,7 +73,7 @@ export async function editNames(
     const fixed = currentRelease(project)?.Inputs.Fixed ?? [];
     const released = new Map(currentRelease(project)?.Inputs.Values);
     const stored = storedValues(project, values);
-    checkNamesAreEditable(changes, items, { job, stored });
+    checkNamesAreEditable(changes, items, { job, stored, values });
     const tooLarge = environmentSizeError(
       new Map([...stored, ...given].filter(([each]) => !isEnvFileName(each))),
     );
@@ -194,7 +195,7 @@ const withoutValues = (project: ProjectRow, names: readonly string[]): ProjectRo
 function checkNamesAreEditable(
   changes: Changes,
   items: readonly NamedItem[],
-  { job, stored }: { readonly job: Job; readonly stored: ReadonlyMap<string, string> },
+  { job, stored, values }: { readonly job: Job } & Pick<EditBasis, 'stored' | 'values'>,
 ): void {
   const bound = new Map(itemUses(job).map((use) => [use.name, use]));
   const uses = nameUses(items);
@@ -234,22 +235,25 @@ function checkNamesAreEditable(
         `${name} overrides no value of the files: set it to an empty value, or remove it from your files${hint}`,
       );
 
-    // No release traces what the shell or .env itself builds from a value.
+    // No release records what the shell builds from a value, or what a file repeats.
     const copies = others.filter((other) =>
       changed.some(
         ({ text }) => hasCopy(other.text, text) || (other.live.value === text && other.text !== text),
       ),
     );
-    const file = copies.find(({ key }) => isMountedFileItem(key));
+    const holders = value === stored.get(name) ? [] : holdersOf(name, values, stored.get(name));
+    const places = [...copies.map((each) => each.name), ...holders.filter((each) => !changes.has(each))];
+    const file = places.find(isMountedFileItem);
+    const isSet = values.nameEdits.findLast(({ Name }) => Name === name)?.Key;
     if (value !== null && file)
       throw new AppError(
         'invalid',
-        `the value of ${name} is also in a file that ${bound.get(file.key)?.service} mounts: change it in your files, and run "compose up"`,
+        `the value of ${name} is also in a file that ${bound.get(file)?.service} mounts: ${isSet ? `run "compose env unset ${name}", ` : ''}change it in your files, and run "compose up"`,
       );
-    if (value !== null && copies.length > 0)
+    if (value !== null && places.length > 0)
       throw new AppError(
         'invalid',
-        `the value of ${name} is also in ${[...new Set(copies.map((each) => each.name))].join(', ')}: set them in one command, where "-" reads NAME=value lines from standard input, and repeat the present value of any that is unrelated`,
+        `the value of ${name} is also in ${[...new Set(places)].join(', ')}: set them in one command, where "-" reads NAME=value lines from standard input, and repeat the present value of any that is unrelated`,
       );
   }
 }

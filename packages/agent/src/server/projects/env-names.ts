@@ -12,6 +12,7 @@ import {
   wholeValue,
 } from '#model';
 import { clusterKeys, currentRelease, type ProjectRow } from '#state';
+import { holdersOf } from '../jobs/project-copies.ts';
 import { type NameEdit, nameEdits, storedValues } from '../jobs/project-edits.ts';
 import type { ProjectValues } from '../jobs/project-values.ts';
 
@@ -90,6 +91,7 @@ interface NameRecords {
   readonly fixed: readonly string[];
   readonly stored: ReadonlyMap<string, string>;
   readonly edits: ReadonlyMap<string, NameEdit>;
+  readonly values: ProjectValues;
   readonly mayRead: boolean;
 }
 
@@ -97,7 +99,7 @@ interface NameRecords {
 export function envNamesView(
   items: readonly NamedItem[],
   visible: readonly ProjectItem[],
-  { fixed, stored, edits, mayRead }: NameRecords,
+  { fixed, stored, edits, values, mayRead }: NameRecords,
 ): ProjectEnvName[] {
   const texts = Map.groupBy(nameUses(items), ({ name }) => name);
   const spans = new Map(items.map(({ key, live }) => [key, live.spans]));
@@ -111,11 +113,13 @@ export function envNamesView(
     .map((Name) => {
       const own = byName.get(Name) ?? [];
       const used = texts.get(Name) ?? [];
-      const state = ['pending', 'live'].find((each) => own.some(({ State }) => State === each)) ?? 'unused';
+      const through = [Name, ...holdersOf(Name, values, stored.get(Name))];
+      const all = through.flatMap((each) => byName.get(each) ?? []);
+      const state = ['pending', 'live'].find((each) => all.some(({ State }) => State === each)) ?? 'unused';
       return {
         Name,
-        Services: [...new Set(own.flatMap(({ Services }) => Services ?? []))].sort(),
-        State: fixed.includes(Name) ? 'fixed' : state,
+        Services: [...new Set(all.flatMap(({ Services }) => Services ?? []))].sort(),
+        State: through.some((each) => fixed.includes(each)) ? 'fixed' : state,
         IsEdited: edits.get(Name)?.value !== undefined || used.some(({ text, old = text }) => text !== old),
         IsBinary: used.some(({ isBinary }) => isBinary),
         IsVariable: used.length === 0 || used.some(({ isRecorded }) => isRecorded),

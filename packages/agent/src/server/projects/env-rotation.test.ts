@@ -85,6 +85,7 @@ async function start(t: TestContext, env: string) {
       text: JSON.stringify({ name: JobID, services: Object.fromEntries(sections), ...top }),
       variables,
       envSources,
+      envPaths: [join(directory, '.env')],
       files: projectFiles(directory, variables),
       pushed: { images: new Map(), files: new Map() },
       node: { hostname: 'foobar' },
@@ -144,7 +145,8 @@ async function start(t: TestContext, env: string) {
     await cluster.call(Project_Env, { JobID, Items, Unset });
     await project.idle();
   };
-  const rollback = (Release = 0) => project.ends(cluster.call(Project_Rollback, { JobID, Release }));
+  const rollback = (Release = 0, status = 'succeeded') =>
+    project.ends(cluster.call(Project_Rollback, { JobID, Release }), status);
 
   /** Asserts the values that the job reads, in the order of their items' names. */
   const reads = async (...expected: string[]): Promise<void> => {
@@ -301,6 +303,82 @@ test('a value that .env has copied into another is only set together with that',
   await reads('leaked', 'u:leaked@db');
   await set({ PW: 'rotated', URL: 'u:rotated@db' });
   await reads('rotated', 'u:rotated@db');
+});
+
+test('so is one that services get only through other lines of .env, also after a release without it', async (t) => {
+  const { project, write, upFromCluster, set, reads } = await start(
+    t,
+    'PW=old\nURL=u:${PW}@db\nDSN=${URL}/a',
+  );
+  const web = { environment: ['DSN'] };
+  await upFromCluster({ web });
+  const row = (await project.get()).EnvNames?.find(({ Name }) => Name === 'PW');
+  assert.deepEqual([row?.State, row?.Services], ['live', ['web']]);
+
+  write('.env', '');
+  await upFromCluster({ web });
+  await assert.rejects(set({ PW: 'new' }), /the value of PW is also in DSN: set them in one command/);
+  await set({ PW: 'new', DSN: 'u:new@db/a' });
+  await assert.rejects(set({ PW: 'newer' }), /also in DSN/);
+
+  write('.env', 'PW=old\nDSN=u:${PW}@db/a');
+  await upFromCluster({ web });
+  await reads('u:new@db/a');
+});
+
+const holders = [
+  ['URL', { environment: ['PW', 'URL'] }, 'u:new@db'],
+  ['a file that web mounts', { ...app, volumes: ['./.env:/app/.env:ro'] }, 'URL=u:${PW}@db'],
+] as const;
+for (const [place, web, copy] of holders)
+  test(`a retired value does not return in ${place}, by a release or a rollback`, async (t) => {
+    const { write, upFromCluster, set, rollback, reads } = await start(t, 'PW=old\nURL=u:${PW}@db');
+    await upFromCluster({ web });
+    await assert.rejects(set({ PW: 'new' }), RegExp(`also in ${place}`));
+    await upFromCluster({ web: app });
+    await set({ PW: 'new' });
+
+    const refusal = RegExp(
+      `PW was set in the cluster, but ${place === 'URL' ? place : 'a mounted env file'} would have another value`,
+    );
+    for (const shell of place === 'URL' ? [{}] : [{}, { PW: 'new' }])
+      assert.match(await upFromCluster({ web }, { shell, status: 'failed' }), refusal);
+    assert.match(await rollback(1, 'failed').catch(String), refusal);
+    await reads('new');
+
+    write('.env', 'URL=u:${PW}@db');
+    await upFromCluster({ web });
+    await reads('new', copy);
+  });
+
+test('a value that was set and that a mounted env file holds is changed as advised', async (t) => {
+  const { write, up, set, reads } = await start(t, 'PW=first');
+  await up({ web: app });
+  await set({ PW: 'second' });
+  const web = { ...app, volumes: ['./.env:/app/.env:ro'] };
+  write('.env', 'PW=second');
+  await up({ web });
+  await assert.rejects(set({ PW: 'third' }), /run "compose env unset PW", change it in your files/);
+  await set({}, ['PW']);
+  await reads('second', 'PW=second');
+  write('.env', 'PW=third');
+  await up({ web });
+  await reads('third', 'PW=third');
+});
+
+test('the advice for a new value in .env never runs a retired one', async (t) => {
+  const { write, up, set, reads } = await start(t, 'PW=leaked');
+  await up({ web: app });
+  await set({ PW: 'rotated' });
+  write('.env', 'PW=newest');
+  assert.match(
+    await up({ web: app }, { status: 'failed' }),
+    /env set PW=VALUE", release it, .* env unset PW/,
+  );
+  await set({ PW: 'newest' });
+  await up({ web: app });
+  await set({}, ['PW']);
+  await reads('newest');
 });
 
 test('a value that has stayed in the tags of a route is refused', async (t) => {

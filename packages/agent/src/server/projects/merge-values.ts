@@ -184,7 +184,7 @@ function keptEditWarnings(
   if (isFixed || !isKnown)
     throw new AppError(
       'conflict',
-      `${name} was set in the cluster, and your files or shell have another value. To keep the cluster's, remove yours. To change it, run "${composeCommand(job, `env set ${name}=VALUE`)}". To let the files decide again, run "${unset}"`,
+      `${name} was set in the cluster, and your files or shell have another value. To keep the cluster's, remove yours. To use yours, run "${composeCommand(job, `env set ${name}=VALUE`)}", release it, and only then let the files decide again with "${unset}", which returns to the last release's value`,
     );
   // The stored copy of an env file is as old as its last release.
   if (given === undefined && taken.some(isEnvFileName)) return [];

@@ -34,6 +34,7 @@ import {
 } from '#state';
 import { withConfinement } from '../admission/confinement.ts';
 import { nextVersion, registerJob } from '../jobs/job-writes.ts';
+import { releasedCopies } from '../jobs/project-copies.ts';
 import { storedValues } from '../jobs/project-edits.ts';
 import { ProjectValues } from '../jobs/project-values.ts';
 import { releaseDraftPurpose } from '../keyring/sealed-fields.ts';
@@ -49,7 +50,7 @@ import { checkSharedWriters, sharedWriteWarnings } from './shared-volumes.ts';
 import { checkNoValueFallsToDefault } from './unstored-values.ts';
 import { awaitsVolume } from './volume-conflicts.ts';
 
-/** The key under which a draft's encrypted items hold its options `Values` and `ClusterValues`, as JSON. */
+/** The key under which a draft's encrypted items hold its options `Values`, `ClusterValues` and `Copies`, as JSON. */
 export const draftValuesKey = '=values';
 
 /** The operation behind `compose up`. Its job and values wait in a row of their own, so that its record has no secret. */
@@ -159,6 +160,7 @@ function planRelease(
     Variables,
     ...(Fixed?.length ? { Fixed } : {}),
     ...(Values.length > 0 && { Values }),
+    Copies: releasedCopies(job, ofFiles, values, options),
     External,
     ...pathSourcesOf(project, { current, job }, Options.PathSources),
   };

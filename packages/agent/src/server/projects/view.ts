@@ -231,9 +231,10 @@ function environmentOf(
   const fixed = currentRelease(project)?.Inputs.Fixed ?? [];
   const stored = storedValues(project, values);
   const edits = nameEdits(project, values);
+  const records = { fixed, stored, edits, values, mayRead };
   return {
     Environment: visible,
-    EnvNames: envNamesView(namedItems(job, project, values), visible, { fixed, stored, edits, mayRead }),
+    EnvNames: envNamesView(namedItems(job, project, values), visible, records),
     StoredValues: [...stored].map(([Name, value]) => ({ Name, IsEmpty: value === '' })),
   };
 }

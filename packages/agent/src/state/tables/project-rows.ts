@@ -25,6 +25,8 @@ export interface ReleaseInputs {
   readonly Values?: ItemKeys;
   /** The variables that the job itself depends on. */
   readonly Fixed?: readonly string[];
+  /** The variables that `.env` builds from others, and the items of mounted env files, with each name that they hold. */
+  readonly Copies?: readonly (readonly [holder: string, name: string])[];
   /** The items that the files have no value for, as far as they are known. */
   readonly External?: readonly string[];
   /** The relative sources of bind mounts that each path of a node stands for. */

@@ -4,7 +4,7 @@
 import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, readdir, readlink, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { type BackupTargetSpec, decode, float, list, type Static, str, struct } from '@serai/api';
 import { AppError, bundledRestic, type Clock, installAdvice, oldestResticVersion, type Secret } from '#base';
 import {
@@ -49,9 +49,9 @@ export interface ResticGate {
   readonly onStall: (error: AppError) => void;
 }
 
-/** What to back up: a volume, a dump, or paths below a directory of the agent's own. */
+/** What to back up: a volume with the file that is stored `beside` it if that exists, a dump, or paths below a directory of the agent's own. */
 type BackupInput =
-  | { readonly volume: string }
+  | { readonly volume: string; readonly beside?: string }
   | { readonly dump: AsyncIterable<Uint8Array> }
   | { readonly cwd: string; readonly paths: readonly string[]; readonly exclude: readonly string[] };
 
@@ -200,10 +200,10 @@ export class Restic {
     return made;
   }
 
-  /** Restores a volume's snapshot into an empty directory, or another snapshot below one. */
+  /** Restores a snapshot below a directory. The files of a volume go into the empty directory `volume` instead. */
   async restore(
     repository: Repository,
-    { id, into }: { readonly id: string; readonly into: { readonly volume: string } | string },
+    { id, into, volume: path }: { readonly id: string; readonly into: string; readonly volume?: string },
     { onProgress, signal }: Pick<BackupOptions, 'onProgress' | 'signal'>,
   ): Promise<void> {
     const onLine = (line: string): void => {
@@ -211,12 +211,12 @@ export class Restic {
       if (message?.message_type === 'status') onProgress(message.bytes_restored, message.total_bytes);
     };
 
-    const volume = typeof into === 'string' ? undefined : { path: into.volume, writable: true };
-    const target = typeof into === 'string' ? into : this.#mountDirectory;
+    const volume = path === undefined ? undefined : { path, writable: true };
     // The machine that held a lock may be the one that was lost.
-    const args = ['restore', '--json', '--no-lock', `--target=${target}`, id];
+    const args = ['restore', '--json', '--no-lock', `--target=${into}`, id];
     const keepsHoles = isAtLeast(await this.#version(), '0.15.0');
-    await this.#run(repository, keepsHoles ? [...args, '--sparse'] : args, { volume, onLine, signal });
+    const how = { ...(volume && { volume, cwd: into }), onLine, signal };
+    await this.#run(repository, keepsHoles ? [...args, '--sparse'] : args, how);
     if (!volume || keepsHoles) return;
 
     const run = { path: volume.path, cwd: this.#mountDirectory, signal, clock: this.#clock };
@@ -444,7 +444,12 @@ async function removeRun(temporary: string): Promise<void> {
 }
 
 function inputArguments(input: BackupInput): [string[], Omit<Invocation, 'signal'>] {
-  if ('volume' in input) return [[volumeName], { volume: { path: input.volume, writable: false } }];
+  if ('volume' in input) {
+    const { beside = '' } = input;
+    const volume = { path: input.volume, writable: false };
+    if (!existsSync(beside)) return [[volumeName], { volume }];
+    return [[volumeName, basename(beside)], { volume, cwd: dirname(beside) }];
+  }
   if ('dump' in input) return [['--stdin', `--stdin-filename=${dumpName}`], { input: input.dump }];
   return [[...input.exclude.map((pattern) => `--exclude=${pattern}`), ...input.paths], { cwd: input.cwd }];
 }

@@ -18,5 +18,6 @@ export {
   type HostVolumesDependencies,
   volumePeriodMs,
 } from './host/host-volumes.ts';
+export * from './host/seed-record.ts';
 export { HostVolumePlugins } from './host/volume-plugins.ts';
 export { withHostVolumeState } from './host/volume-state.ts';

@@ -176,6 +176,7 @@ const renamers: Readonly<Record<string, string>> = {
   'client/artifacts/install.ts': 'moves a download into the task directory',
   'client/task/alloc-dir.ts': "moves the previous allocation's data",
   'client/volumes/seed.ts': 'streams a file into a volume that tasks can write to',
+  'volumes/host/seed-record.ts': 'moves a record into and out of its volume',
   'drivers/docker/container/new-volumes.ts': "moves an image's directories into a new volume",
 };
 

@@ -4,6 +4,7 @@
 import { BackupOrderResult, make, type OrderedVolume } from '@serai/api';
 import { backupFaultOf, hasResticFault, incompleteTag, type Restic, type ResticGate } from '#backup';
 import { AppError, must, retry, unlessAborted } from '#base';
+import { seedRecordPath } from '#volumes';
 import type { Changes } from './change-tracker.ts';
 import { isEarlyDump, withDump } from './dump.ts';
 import { awaitRecovery, type PauseDependencies, whilePaused, writersOf } from './pause.ts';
@@ -30,6 +31,8 @@ interface Reading {
   /** Since before this backup first read the volume. */
   readonly changes?: Changes | undefined;
 }
+
+const filesOf = ({ path }: LocatedVolume) => ({ volume: path, beside: seedRecordPath(path) });
 
 /** Makes one snapshot of each volume, consistent in the way that the leader's request says. */
 export async function backUpVolumes(
@@ -130,7 +133,7 @@ class VolumeBackup {
         signal,
       };
       const repository = repositoryOf(order, volume);
-      const { id } = await this.#deps.restic.backup(repository, { volume: volume.path }, options);
+      const { id } = await this.#deps.restic.backup(repository, filesOf(volume), options);
       ahead.push({ volume, parent: id, changes });
     }
 
@@ -229,7 +232,7 @@ class VolumeBackup {
     const tags = [`volume=${volume.Namespace}/${volume.Name}`];
     const discard = (id: string): Promise<void> => this.#discardOne(volume, id);
     const options = { tags, force: !parent, parent, gate, discard, onProgress: step(text), signal };
-    const input = dump ? { dump } : { volume: volume.path };
+    const input = dump ? { dump } : filesOf(volume);
     this.#snapshots.set(volume, await this.#deps.restic.backup(repositoryOf(order, volume), input, options));
   }
 

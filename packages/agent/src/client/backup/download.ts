@@ -2,15 +2,20 @@
 // Downloads the backup that the leader's request names.
 
 import { open } from 'node:fs/promises';
+import { dirname } from 'node:path';
 import type { Restic } from '#backup';
 import { AppError } from '#base';
+import { deleteSeedRecord, packSeedRecord, seedRecordPath } from '#volumes';
 import { repositoryOf, type Session } from './session.ts';
 
 /** Restores the files of the requested backup into a directory. */
 export async function downloadFiles(restic: Restic, session: Session, directory: string): Promise<void> {
   const { order, volume, signal, step } = session;
-  const what = { id: order.Backup, into: { volume: directory } };
+  // An earlier attempt may have been for another backup.
+  await deleteSeedRecord(directory);
+  const what = { id: order.Backup, into: dirname(seedRecordPath(directory)), volume: directory };
   await restic.restore(repositoryOf(order, volume), what, { onProgress: step('downloading'), signal });
+  await packSeedRecord(directory);
 }
 
 /** Writes the dump in the requested backup to a new file. @throws AppError `not-found` if it is empty */

@@ -9,7 +9,7 @@ import { type BackupOrder, BackupOrderResult, make, type OrderedVolume } from '@
 import { Freezer, Restic, type VolumeRun, VolumeStore } from '#backup';
 import { AppError, type Clock, type Logger, type Random } from '#base';
 import type { RpcStream } from '#rpc';
-import type { HostVolumes } from '#volumes';
+import { type HostVolumes, packSeedRecord } from '#volumes';
 import type { ClientOptions, TaskDrivers } from '../options.ts';
 import { hostVolumesDirectory } from '../volumes/open.ts';
 import type { VolumeGate } from '../volumes/volume-gate.ts';
@@ -234,6 +234,9 @@ export class NodeBackups {
         'conflict',
         `${user ? `allocation ${user.runner.id.slice(0, 8)}` : 'a container'} still uses the volume`,
       );
+    // Its files are about to be sent, replaced or retired.
+    const path = await this.#volumes.find(volume);
+    if (path !== undefined) await packSeedRecord(path);
     return await work();
   }
 

@@ -17,6 +17,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { SafeDir } from '#base';
+import { packSeedRecord } from '#volumes';
 import { isUnwritten, linkSeededFile, seedVolume, unseedVolume } from './seed.ts';
 import { mergeSeed } from './seed-merge.ts';
 
@@ -55,7 +56,7 @@ function scene(t: TestContext) {
   const content = (): Files =>
     Object.fromEntries(
       readdirSync(volume, { recursive: true, withFileTypes: true })
-        .filter((each) => each.isFile() && each.name !== '.serai-seed')
+        .filter((each) => each.isFile())
         .map(({ parentPath, name }) => join(parentPath, name))
         .map((path) => [relative(volume, path), readFileSync(path, 'utf8')]),
     );
@@ -110,6 +111,7 @@ test('links in a volume are neither followed nor mounted', async (t) => {
 test('a record beyond maxSeedRecordBytes is ignored, and too large a seed is rejected', async (t) => {
   const { root, volume, start, release } = scene(t);
   await release({ a: '1' });
+  await packSeedRecord(volume);
   writeFileSync(join(volume, '.serai-seed'), ' '.repeat(2 ** 24), { flag: 'a' });
   assert.deepEqual(await release({ a: '2' }), ['a']);
   truncateSync(join(root, 'seed/a'), 2 ** 28 + 1);
@@ -218,8 +220,30 @@ test('a volume is unwritten only while it holds exactly its seed, apart from mou
   assert.equal(await isUnwrittenAfter((volume) => mkdirSync(join(volume, 'node_modules'))), true);
   for (const [name, text] of Object.entries({ 'd/page': '3', 'd/upload': 'x', installed: '' }))
     assert.equal(await isUnwrittenAfter((volume) => writeFileSync(join(volume, name), text)), false, name);
-  for (const name of ['d/page', '.serai-seed'])
-    assert.equal(await isUnwrittenAfter((volume) => rmSync(join(volume, name))), false, name);
+  assert.equal(await isUnwrittenAfter((volume) => rmSync(join(volume, 'd/page'))), false);
+});
+
+for (const mode of ['', 'data'])
+  test(`a task finds only its own files, and what it deletes stays deleted (mode "${mode}")`, async (t) => {
+    const { volume, start, release, content } = scene(t);
+    await release({ sample: '1' }, { mode });
+    assert.deepEqual(readdirSync(volume), ['sample']);
+    rmSync(join(volume, 'sample'));
+    await start({ mode, isRestart: true });
+    assert.deepEqual(await release({ sample: '1', more: '1' }, { mode, isRelease: true }), []);
+    assert.deepEqual(content(), mode === 'data' ? {} : { more: '1' });
+  });
+
+test('a record that is inside its volume, as after a move or from 0.6.0, counts and is taken out', async (t) => {
+  const { volume, write, start, release, content } = scene(t);
+  await release({ conf: '1', rows: '1' });
+  await packSeedRecord(volume);
+  assert.equal(await isUnwritten(new SafeDir(volume), t.signal), true);
+  write({ rows: 'live' });
+  await start();
+  assert.deepEqual(content(), { conf: '1', rows: 'live' });
+  assert.deepEqual(await release({ conf: '2', rows: '1' }), []);
+  assert.deepEqual(content(), { conf: '2', rows: 'live' });
 });
 
 test("declared files follow their seed beside a writer, and keep the service's changes", async (t) => {

@@ -5,14 +5,13 @@ import { createHash } from 'node:crypto';
 import { link, lstat, mkdir, rm } from 'node:fs/promises';
 import { dirname, join, posix } from 'node:path';
 import { bool, decode, type Job, map, type Static, str, struct, uint, zero } from '@serai/api';
-import { AppError, type SafeDir, type SafeOwner, type SafeStat } from '#base';
+import { AppError, SafeDir, type SafeOwner, type SafeStat } from '#base';
 import { maxPushedFiles, maxPushedFilesBytes } from '#images';
 import { isScheduledRun, SeedOrigins, seedOriginsPath } from '#model';
+import { seedRecordName, seedRecordPath, unpackSeedRecord } from '#volumes';
 import { checkoutPaths, nextHistory, undonePaths } from './seed-history.ts';
 import { type Contents, mergeMode, mergeSeed, type SeedChanges } from './seed-merge.ts';
 
-/** Lists what seeds have put into a volume. It is in the volume, so that backups and moves keep it. */
-const recordName = '.serai-seed';
 const incomingName = '.serai-incoming';
 /** The name in the volume of a seed that is a single file. */
 const fileName = '.serai-file';
@@ -92,7 +91,7 @@ async function readSeed({ dir, path: root }: Place, top: SafeStat): Promise<Map<
     bytes += stat.kind === 'file' ? stat.sizeBytes : 0;
     if (entries.size > maxPushedFiles || bytes > maxPushedFilesBytes)
       throw new AppError('invalid', `the seed ${root} is larger than pushed files may be`);
-    if (name !== '' && name !== recordName)
+    if (name !== '' && name !== seedRecordName)
       entries.set(name, { dir, path, stat, content: await contentOf({ dir, path }, stat) });
     for (const child of stat.kind === 'directory' ? await dir.list(path) : [])
       await visit(posix.join(name, child.name), `${path}/${child.name}`, child);
@@ -127,7 +126,7 @@ async function readVolume(dir: SafeDir, known: ReadonlySet<string>, signal: Abor
         if (bytes > maxComparedBytes) throw new AppError('limit', 'the volume is too large to compare');
         contents.set(path, await contentOf({ dir, path }, stat));
         if (stat.kind === 'directory') await visit(path);
-      } else if (path !== recordName && path !== incomingName)
+      } else if (path !== seedRecordName && path !== incomingName)
         contents.set(path, (await isEmpty(path, stat)) ? 'empty' : 'other');
     }
   };
@@ -138,7 +137,10 @@ async function readVolume(dir: SafeDir, known: ReadonlySet<string>, signal: Abor
 /** Reads what seeding has written to a volume. Without a valid record, every file counts as written by a task. */
 async function readRecord(volume: SafeDir): Promise<SeedRecord> {
   try {
-    const text = String(await volume.readFile(recordName, { maxBytes: maxSeedRecordBytes }));
+    const dir = (await volume.exists(seedRecordName))
+      ? volume
+      : new SafeDir(dirname(seedRecordPath(volume.root)));
+    const text = String(await dir.readFile(seedRecordName, { maxBytes: maxSeedRecordBytes }));
     return decode(SeedRecord, JSON.parse(text));
   } catch {
     return zero(SeedRecord);
@@ -201,30 +203,29 @@ export interface SeedOutcome extends Pick<SeedChanges, 'skipped' | 'conflicts'> 
 
 const unchanged: SeedOutcome = { skipped: [], conflicts: [], deleted: [] };
 
-const isHalfSeeded = async (volume: SafeDir): Promise<boolean> =>
-  Object.keys((await readRecord(volume)).Pending ?? {}).length > 0;
-
 /** Brings a seed's changes into a volume. @throws AppError `invalid` if there is neither a seed nor data */
 export async function seedVolume(
   volume: SafeDir,
   from: Place,
   start: SeedingStart,
 ): Promise<SeedOutcome & { readonly isFile: boolean }> {
-  const isEmpty = await volume.list('', { maxEntries: 0 }).catch(() => false);
+  await unpackSeedRecord(volume.root);
+  const { Files, Pending } = await readRecord(volume);
+  const isSeeded = Files !== null;
+  const isEmpty = !isSeeded && (await volume.list('', { maxEntries: 0 }).catch(() => false));
   if (!(await from.dir.exists(from.path))) {
     if (isEmpty)
       throw new AppError('invalid', `the volume is empty, and its seed ${from.path} does not exist`);
     return { ...unchanged, isFile: await volume.exists(fileName) };
   }
-  if (start.mode === 'data' && !isEmpty && !(await isHalfSeeded(volume)))
+  if (start.mode === 'data' && !isEmpty && Object.keys(Pending ?? {}).length === 0)
     return { ...unchanged, isFile: await volume.exists(fileName) };
 
   const top = await from.dir.stat(from.path);
   const entries = await readSeed(from, top);
-  // It gets no record, since PostgreSQL initializes only an empty directory.
   if (entries.size === 0 && isEmpty) await volume.setAttributes('', attributesOf(top));
   const origins = await readOrigins(from);
-  const isEmptied = (start.mode === 'files' || origins !== undefined) && (await volume.exists(recordName));
+  const isEmptied = (start.mode === 'files' || origins !== undefined) && isSeeded;
   const isApplied = entries.size > 0 || isEmptied;
   const outcome = isApplied ? await applySeed(volume, { top, entries, origins }, start) : unchanged;
   return { ...outcome, isFile: top.kind !== 'directory' };
@@ -232,6 +233,7 @@ export async function seedVolume(
 
 /** For a job version without a seed: if it is a rollback, deletes what the undone versions have added to a volume. */
 export async function unseedVolume(volume: SafeDir, start: SeedingStart): Promise<SeedOutcome> {
+  await unpackSeedRecord(volume.root);
   const isUndone = undonePaths(await readRecord(volume), start.job).length > 0;
   return isUndone ? await applySeed(volume, { entries: new Map() }, start) : unchanged;
 }
@@ -263,8 +265,9 @@ export async function isUnwritten(volume: SafeDir, signal: AbortSignal): Promise
 
 async function writeRecord(volume: SafeDir, record: SeedRecord): Promise<void> {
   const options = { ...attributesOf(await volume.stat('')), mode: 0o600, sync: true };
-  await volume.writeFile(recordName, JSON.stringify(record), options);
+  await volume.writeFile(seedRecordName, JSON.stringify(record), options);
   await volume.syncDirectory('');
+  await unpackSeedRecord(volume.root);
 }
 
 /** Returns the files that tasks have written, each with the content that it last had in common with a seed. */

@@ -9,6 +9,7 @@ import type { NodeVolumeOrder, Static } from '@serai/api';
 import { AppError, type Clock } from '#base';
 import { isVolumePluginName } from '#model';
 import { runPlugin, type Supervisor } from '#supervisor';
+import { deleteSeedRecord } from './seed-record.ts';
 
 /** The servers' request to create or register a dynamic host volume on a node. */
 export type HostVolumeRequest = Static<typeof NodeVolumeOrder>;
@@ -102,6 +103,7 @@ export class HostVolumePlugins {
   }
 
   async delete(order: HostVolumeRequest, path: string): Promise<void> {
+    await deleteSeedRecord(path);
     if (order.PluginID === mkdirPlugin) {
       await rm(basename(path) === order.ID ? path : this.#directoryOf(order), {
         recursive: true,

@@ -10,6 +10,7 @@ import { BackupTargetSpec, hour, make, TaskState } from '@serai/api';
 import { Restic } from '#backup';
 import { type Clock, systemClock } from '#base';
 import { mockAlloc, mockJob, mockTask, mockTaskGroup, skipUnlessNightly } from '#testing';
+import { seedRecordName, seedRecordPath, unpackSeedRecord } from '#volumes';
 import type { BackedUpAlloc } from '../../../src/client/backup/volume-tasks.ts';
 import { peerProgram } from '../../e2e/stage/peers.ts';
 import { bytesReadBy, mapFile, settle, testNode, skip as unfit } from './node.ts';
@@ -152,6 +153,33 @@ test('an unchanged volume is not frozen or read again, and is restored sparse', 
 
   await restart();
   assert.ok((await timesRead()) <= 0.05);
+});
+
+test("a volume's seed record follows it through a backup, a restore and a move", { skip }, async (t) => {
+  const { root, path, sh, backUp, run, Target } = scene(t);
+  const read = (...names: string[]): string => fs.readFileSync(join(...names, seedRecordName), 'utf8');
+  const seed = async (record: string): Promise<void> => {
+    sh(`echo rows >rows; printf ${record} >${seedRecordName}`);
+    await unpackSeedRecord(path);
+  };
+  await seed('first');
+  const Backup = (await backUp('live')).result?.Backup ?? '';
+  assert.equal(sh('ls -A'), 'rows\n');
+
+  await seed('second');
+  assert.equal((await run({ Action: 'stage', Backup, Target })).outcome, 'staged');
+  assert.equal(read(root, 'staging/stage-0000aaaa/contents'), 'first');
+
+  const idle = testNode(t);
+  idle.sh(`printf third >${seedRecordName}`);
+  await unpackSeedRecord(idle.path);
+  const to = testNode(t);
+  to.sh(`printf replaced >${seedRecordName}`);
+  await unpackSeedRecord(to.path);
+  await to.run({ Action: 'stage' }, (await idle.run({ Action: 'copy', Pass: 'all' })).relayed);
+  const { result } = await to.run({ Action: 'commit', CopyID: '0000bbbb' });
+  assert.deepEqual([read(to.path), read(result?.KeptPath ?? '')], ['third', 'replaced']);
+  assert.equal(fs.existsSync(seedRecordPath(to.path)), false);
 });
 
 test('every mode skips unchanged files, unless it has no parent to trust', { skip: slow }, async (t) => {

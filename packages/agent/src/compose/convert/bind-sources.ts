@@ -142,7 +142,7 @@ function existingVolume(mount: ComposeMount, context: ServiceContext): BindSourc
   if (hasPathVolume('files', mount, context)) {
     if (!found || writers.has(dataKeyOf(mount, context))) return { kind: 'seeded' };
     if (earlierSourceOf(target, context) === '')
-      remark(`${source} is read-only now, so what was written there stays behind in its volume`, 'risk');
+      remark(`${source} is read-only now, so anything written there stays behind in its volume`, 'risk');
     return undefined;
   }
   // A file that was missing at first has become a directory, as in Compose.

@@ -7,20 +7,26 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { must } from '#base';
+import { withCreatedVolumes } from '#model';
 import { projectFiles } from '../read/project.ts';
 import { checkoutOf } from './checkout.ts';
 import { findLocalData } from './local-data.ts';
 import { convertRelease } from './plan.ts';
 import { withOrigins } from './upload-origins.ts';
 import { listUpload, uploadReference } from './uploads.ts';
+import { writtenDataLeftBehind } from './volumes.ts';
 
 const text = '{ name: shop, services: { web: { image: "a:1", volumes: ["./m:/m"] } } }';
 
-/** Returns a project whose first release had no directory to mount. */
-function project(t: TestContext) {
+/** Returns a project whose first release had no directory to mount, or else that one with a file. */
+function project(t: TestContext, directory?: string) {
   const cwd = mkdtempSync(join(tmpdir(), 'serai-local-data-'));
   t.after(() => rmSync(cwd, { recursive: true }));
   const env = { PATH: process.env['PATH'], GIT_CEILING_DIRECTORIES: dirname(cwd) };
+  if (directory) {
+    mkdirSync(join(cwd, directory));
+    writeFileSync(join(cwd, directory, 'conf'), '1');
+  }
   const source = { text, files: projectFiles(cwd, {}) };
   const request = { profiles: [], hostname: '' };
   const base = { source, request, namespace: 'a', allocs: [], hostVolumes: [], node: {}, volumes: 'host' };
@@ -41,12 +47,22 @@ function project(t: TestContext) {
         mkdirSync(dirname(join(cwd, name)), { recursive: true });
         writeFileSync(join(cwd, name), content);
       }
+      source.files = projectFiles(cwd, {});
     },
     /** Returns whether the directory stays on this machine. */
     isHeld: async (IsUnwritten: boolean, selection?: object): Promise<boolean> => {
       const session = { env, signal: t.signal, client: { value: async () => ({ IsUnwritten }) } };
       const asked = { ...inspection, request: { ...request, selection } };
       return (await findLocalData(session as never, asked as never, stack())).length > 0;
+    },
+    /** Returns what a release with another mount leaves behind. */
+    lossesOf: async (mount: string, value: () => Promise<object>): Promise<string> => {
+      const other = { ...source, text: text.replace('./m:/m', mount) };
+      const { job } = convertRelease({ ...inspection, source: other } as never);
+      const session = { signal: t.signal, client: { value } };
+      const stored = { ...inspection, job: withCreatedVolumes({ ...inspection.job, Namespace: 'a' }) };
+      const losses = await writtenDataLeftBehind(session as never, stored as never, job);
+      return losses.map((loss) => loss.text).join();
     },
     /** Releases the directory, and returns the origins of its paths. */
     release: async (): Promise<unknown> => {
@@ -86,6 +102,43 @@ test('a directory that Git ignores stays out of a written volume, or needs a dec
   write({ 'm/another': 'x' });
   assert.equal(await isHeld(true), false);
   await assert.rejects(isHeld(false), refusal);
+});
+
+test('ignored files beside tracked ones reach a written volume only with a declaration', async (t) => {
+  const { cwd, write, git, isHeld, release } = project(t);
+  git('init');
+  write({ '.gitignore': 'm/*\n!default.svg', 'm/default.svg': '1' });
+  git('add', '.');
+  await release();
+  write({ 'm/2.txt': 'local' });
+  assert.equal(await isHeld(true), false);
+  await assert.rejects(isHeld(false), refusal);
+  await assert.rejects(isHeld(false), /such as \S+2\.txt/);
+
+  await release();
+  write({ 'm/default.svg': '2' });
+  assert.equal(await isHeld(false), false, 'the volume has the same ignored files');
+  write({ 'm/2.txt': 'other' });
+  await assert.rejects(isHeld(false), refusal);
+  rmSync(join(cwd, 'm/2.txt'));
+  assert.equal(await isHeld(false), false, 'this checkout has none');
+});
+
+test('env files, bytecode and nested repositories are no local data', async (t) => {
+  const { write, git, isHeld, release } = project(t);
+  git('init');
+  write({ '.gitignore': '.env\n__pycache__', 'm/app.py': '1' });
+  await release();
+  write({ 'm/.env': 'A=1', 'm/__pycache__/app.pyc': '\0', 'm/library/code.py': '1' });
+  git('init', 'm/library');
+  assert.equal(await isHeld(false), false);
+});
+
+test('adding ":ro" leaves data behind only if a task may have written some', async (t) => {
+  const { lossesOf } = project(t, 'm');
+  assert.equal(await lossesOf('./m:/m:ro', async () => ({ IsUnwritten: true })), '');
+  for (const answer of [async () => ({ IsUnwritten: false }), () => Promise.reject(new Error('down'))])
+    assert.match(await lossesOf('./m:/m:ro', answer), /its data in \/m stays behind/);
 });
 
 test('an upload says which checkouts have its paths', async (t) => {

@@ -36,7 +36,10 @@ export function removedServices(previous: Job | undefined, next: Job): ReleaseLo
  * Returns the data that no service of the next job mounts, or that a service exchanges for another volume. That of a removed
  * service goes with the removal, unless the release adds one too, which may be the same under a new name.
  */
-export function dataLeftBehind(previous: Job | undefined, submitted: Job): ReleaseLoss[] {
+export function dataLeftBehind(
+  previous: Job | undefined,
+  submitted: Job,
+): (ReleaseLoss & { readonly volume: string })[] {
   if (!previous) return [];
   const { Namespace, Release = null } = previous;
   const next = withImageVolumes(withCreatedVolumes({ ...submitted, Namespace, Release }));
@@ -64,6 +67,7 @@ export function dataLeftBehind(previous: Job | undefined, submitted: Job): Relea
       return {
         text: `${Service}: its data in ${Target} stays behind in the volume ${Source}${isPerReplica ? '[0]' : ''}. To use it again, ${remedy}`,
         flag: after.has(Service) || mayRename ? '-yes' : '-remove-orphans',
+        volume: Source,
       };
     });
 }

@@ -18,7 +18,7 @@ import { chooseImageSources, type ImageSources, isPullRequested } from './image-
 import { type Inspection, inspectProject } from './inspect.ts';
 import { findLocalData } from './local-data.ts';
 import { localImages } from './local-images.ts';
-import { dataLeftBehind, otherFiles, type ReleaseLoss, removedServices } from './losses.ts';
+import { otherFiles, type ReleaseLoss, removedServices } from './losses.ts';
 import { filesOmittedByMigration } from './migration-changes.ts';
 import { readableNodes } from './nodes.ts';
 import { renamedProjectNotes } from './other-jobs.ts';
@@ -26,6 +26,7 @@ import { convertRelease, planRelease, type ReleasePlan } from './plan.ts';
 import { checkImagePlatforms, type PushSession, pushProject } from './push.ts';
 import { narrowedPlan, releasedPart } from './selection.ts';
 import type { ComposeSession } from './session.ts';
+import { writtenDataLeftBehind } from './volumes.ts';
 import { checkWritableLayers } from './writable-layer.ts';
 
 /** A session for `compose up`. */
@@ -99,7 +100,7 @@ async function reviewChange(session: UpSession, inspection: Inspection, { job, s
   await session.confirm([
     ...otherFiles(record?.Files ?? undefined, request.files),
     ...removedServices(previous, job),
-    ...dataLeftBehind(previous, job),
+    ...(await writtenDataLeftBehind(session, inspection, job)),
     ...renamed.map((text): ReleaseLoss => ({ text, flag: '-yes' })),
   ]);
 }

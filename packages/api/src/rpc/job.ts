@@ -86,6 +86,8 @@ export const Job_Validate = method('Job.Validate', reads('read-job'), {
     ValidationErrors: list(str),
     Error: str,
     Warnings: str,
+    /** Serai extension: the policies that refuse the job. */
+    DeniedBy: opt(str),
   }),
 });
 /** RPC that rolls a job back to an earlier version. */

@@ -18,8 +18,6 @@ export interface Gap {
 export interface Copy {
   readonly segments: readonly Segment[];
   readonly dropped: SegmentStart['dropped'];
-  /** The end of what its server has written. */
-  readonly ownEnd: KnownEnd | undefined;
   /** Segments that end before this time are not copied. */
   readonly expiredMs: number;
 }
@@ -71,7 +69,8 @@ function unrecordedGap({ start, startMs }: Segment): Gap | undefined {
 export function gapsOf(copy: Copy): Gap[] {
   const { segments, dropped } = copy;
   const byName = new Map(segments.map((segment) => [segment.start.name, segment]));
-  const ends = [copy.ownEnd, ...segments.flatMap(({ start }) => [start.previous, ...(start.stopped ?? [])])]
+  const ends = segments
+    .flatMap(({ start }) => [start.previous, ...(start.ends ?? [])])
     .flatMap((end) => end ?? [])
     .sort((a, b) => a.size - b.size);
   // Several servers may have stated the end of one segment.

@@ -320,23 +320,24 @@ test('a deleted or shortened file is a gap without an explanation', async (t) =>
 });
 
 test("the loss of a server's last file is a gap, whether that server runs or is gone", async (t) => {
-  const servers = new Servers(t);
-  const gone = await servers.start('m1');
-  await servers.write(gone, 'shell');
-  servers.clock.set(1_000);
-  let log = await servers.start('m2');
-  await copy(gone, log);
-  await log.noteStopped('id-m1');
-  log = await servers.restart(log, 'm2');
-  assert.deepEqual(servers.causes(log), []);
+  for (const isGone of [true, false]) {
+    const servers = new Servers(t);
+    const other = await servers.start('m1');
+    await servers.write(other, 'shell');
+    servers.clock.set(1_000);
+    let log = await servers.start('m2');
+    await copy(other, log);
+    if (isGone) {
+      await log.noteStopped('id-m1');
+      await log.stop();
+    }
+    rmSync(pathOf(log, 0));
+    if (!isGone) await log.rescan();
+    log = await servers.restart(log, 'm2');
+    assert.deepEqual(servers.causes(log), ['missing']);
 
-  for (const [at, causes] of [
-    [0, ['missing']],
-    [2, ['missing', 'missing']],
-  ] as const) {
-    rmSync(pathOf(log, at));
-    await log.store.scan();
-    assert.deepEqual(servers.causes(log), causes);
+    await copy(other, log);
+    assert.deepEqual(servers.causes(log), []);
   }
 });
 

@@ -8,7 +8,7 @@ import type { AuditLogDependencies } from '../audit-log.ts';
 import { SinkQueue } from '../sinks/sink-queue.ts';
 import { type Gap, gapsOf, unwrittenText } from './coverage.ts';
 import { dueToDrop, retentionCondition, retentionWarning } from './retention.ts';
-import { knownEndOf, lastSegmentOf } from './segment.ts';
+import { knownEndOf, lastSegmentOf, type Segment } from './segment.ts';
 import { EvidenceStore } from './store.ts';
 import { SegmentWriter, type WriterOptions } from './writer.ts';
 
@@ -112,8 +112,7 @@ export class EvidenceLog implements Startable {
 
   /** The periods that this server's copy lacks. */
   get gaps(): Gap[] {
-    const { dropped, end: ownEnd } = this.#writer;
-    const copy = { segments: this.store.segments, dropped, ownEnd, expiredMs: this.expiredMs };
+    const copy = { segments: this.store.segments, dropped: this.#writer.dropped, expiredMs: this.expiredMs };
     return [...gapsOf(copy), ...(this.unwritten ? [this.unwritten] : [])];
   }
 
@@ -138,9 +137,20 @@ export class EvidenceLog implements Startable {
   /** Signs where the events of a server that has stopped end, since it may never do that itself. Never rejects. */
   async noteStopped(serverId: string): Promise<void> {
     const last = lastSegmentOf(this.store.segments, serverId);
-    if (!last) return;
-    this.#writer.noteStopped(knownEndOf(last));
-    await this.#beginSegment();
+    await this.#noteEnds(last ? [last] : []);
+  }
+
+  /** Reads the directory again. What has left it is a gap from now on, until another server supplies it. */
+  async rescan(): Promise<void> {
+    const before = this.store.segments;
+    await this.store.scan();
+    await this.#noteEnds(before.filter(({ start, size }) => (this.store.find(start.name)?.size ?? 0) < size));
+  }
+
+  async #noteEnds(segments: readonly Segment[]): Promise<void> {
+    for (const segment of segments.toSorted((a, b) => a.endMs - b.endMs))
+      this.#writer.noteEnd(knownEndOf(segment));
+    if (segments.length > 0) await this.#beginSegment();
   }
 
   /** Checks the retention if the log has grown much since the last check. */

@@ -34,6 +34,13 @@ const isWriteOfProgram = ({ kind, operation, caller }: AuditedCall): boolean =>
   kind === 'change' &&
   (caller.isTask === true || /^(kv|consul|session|txn|mesh\.sign-service)\b/.test(operation));
 
+/** Commands check a job before they submit it, and stop there. So a refused check is all that shows of a refused change. */
+function asAttempt(decision: Decision): Decision {
+  const { call, outcome } = decision;
+  const isCheck = call.operation === 'job.plan' || call.operation === 'job.validate';
+  return isCheck && isRefusal(outcome) ? { ...decision, call: { ...call, kind: 'change' } } : decision;
+}
+
 /** An agent's recorder of evidence. */
 export class Evidence implements EvidenceRecorder {
   readonly #output: EvidenceOutput;
@@ -53,7 +60,8 @@ export class Evidence implements EvidenceRecorder {
     if (kind !== 'read' && weight !== 'rescue') this.#output.requireWritable();
   }
 
-  record(decision: Decision): Promise<void> | undefined {
+  record(given: Decision): Promise<void> | undefined {
+    const decision = asAttempt(given);
     const { call, outcome } = decision;
     // A read that failed has revealed nothing.
     const isRead = call.kind === 'read' || (call.kind === 'secret' && outcome.failure !== undefined);

@@ -8,7 +8,7 @@ import { decode, int, list, ptr, type Static, str, struct } from '@serai/api';
 import { AppError } from '#base';
 import { type ChainHead, emptyChain, type HashChain, isSigned, keyId, readLink, signHead } from '../chain.ts';
 
-/** Where a server's newest segment ended at some time. */
+/** Where a segment ended at some time. */
 const KnownEnd = struct('KnownEnd', { agent: str, server_id: str, name: str, size: int, end_ms: int });
 export interface KnownEnd extends Static<typeof KnownEnd> {}
 
@@ -23,8 +23,8 @@ const SegmentStart = struct('SegmentStart', {
   public_key: str,
   /** The end of the server's segment before this one, so that its loss shows. */
   previous: ptr(KnownEnd),
-  /** The same for the last segments of the servers that have stopped since, and may never write another. */
-  stopped: list(KnownEnd),
+  /** The same for the last segment of a server that has stopped since, and for a segment that has left the disk. */
+  ends: list(KnownEnd),
   /** Set if the server ran without recording from this time until the segment began. */
   unrecorded: ptr(struct('Unrecorded', { since_ms: int })),
   /** Set if the server has deleted its segments that end at or before this time, for `retention` or `space`. */

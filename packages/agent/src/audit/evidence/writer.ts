@@ -27,11 +27,11 @@ const maxSegmentAgeMs = 7 * dayMs;
 /** Maximum number of characters under one signature, apart from the first line. Their bytes must fit into one block. */
 const maxSignedLength = 128 * 1024;
 
-/** Maximum number of stopped servers that one segment names, so that its first line stays short. */
-const maxStoppedServers = 8;
+/** Maximum number of other segments whose ends one segment states, so that its first line stays short. */
+const maxNotedEnds = 8;
 
-type Notes = Pick<SegmentStart, 'unrecorded' | 'dropped' | 'stopped'>;
-const noNotes: Notes = { unrecorded: null, dropped: null, stopped: null };
+type Notes = Pick<SegmentStart, 'unrecorded' | 'dropped' | 'ends'>;
+const noNotes: Notes = { unrecorded: null, dropped: null, ends: null };
 
 /** Who writes, and where its signing key is. */
 export interface WriterOptions {
@@ -90,10 +90,10 @@ export class SegmentWriter implements Sink {
     this.#isOpen = false;
   }
 
-  /** Ends the current segment, so that the next one states where a stopped server's events end. */
-  noteStopped(end: KnownEnd): void {
-    const others = (this.#notes.stopped ?? []).filter(({ server_id }) => server_id !== end.server_id);
-    this.note({ stopped: [...others, end].slice(-maxStoppedServers) });
+  /** Ends the current segment, so that the next one states where another ends. It states one for each server. */
+  noteEnd(end: KnownEnd): void {
+    const others = (this.#notes.ends ?? []).filter(({ server_id }) => server_id !== end.server_id);
+    this.note({ ends: [...others, end].slice(-maxNotedEnds) });
   }
 
   async write(lines: readonly string[]): Promise<void> {

@@ -76,15 +76,15 @@ export async function checkJob(
   context: AdmissionContext,
   submitted: Job,
   submitter: Submitter = anonymousSubmitter,
-): Promise<JobValidation> {
+): Promise<Omit<Verdict, 'standaloneError'>> {
   const tooLong = groupCountError(submitted);
-  if (tooLong !== undefined) return { errors: [tooLong], warnings: [] };
+  if (tooLong !== undefined) return { errors: [tooLong], warnings: [], deniedBy: [] };
   await runCooperatively(checkJobSize(submitted));
   const job = await withJobDefaults(context, submitted, submitter);
-  const { errors, warnings } = await runCooperatively(
+  const { errors, warnings, deniedBy } = await runCooperatively(
     runRules(context, job, await aboutSubmitted(context, { submitted, job, submitter })),
   );
-  return { errors, warnings };
+  return { errors, warnings, deniedBy };
 }
 
 async function aboutSubmitted(

@@ -56,7 +56,7 @@ export async function catchUp(context: AuditContext, flush: Flush, signal: Abort
   const { clock, auditReplica, serverEvidence } = context;
   const log = evidenceLogOf(context);
   if (flush !== 'none') await serverEvidence?.flush({ reads: flush === 'all' });
-  await log.store.scan();
+  await log.rescan();
 
   const request = { Flush: flush !== 'none', FlushReads: flush === 'all' };
   const gapOf = (server: OtherServer, error?: unknown): Gap => ({

@@ -114,13 +114,20 @@ test('a job that a Sentinel policy or its namespace refuses is a denial, and a m
   const { SecretID } = await token('ci', 'deploy');
   const plan = await ask(SecretID, 'PUT /v1/job/bad/plan', { Job: mockJob({ ID: 'bad' }) });
   assert.match(plan.text, /Description: Ask the platform team/);
+  for (const ID of ['good', 'bad']) await ask(SecretID, 'PUT /v1/validate/job', { Job: mockJob({ ID }) });
   for (const fields of [{ ID: 'bad' }, { ID: 'web', Namespace: 'locked' }, { ID: 'odd', Type: 'nonsense' }])
     assert.equal((await ask(SecretID, 'PUT /v1/jobs', { Job: mockJob(fields) })).status, 500);
 
   assert.deepEqual(
-    search({ user: 'ci' }).map((each) => [each.Operation, each.Object, auditOutcomeOf(each), each.DeniedBy]),
+    search({ user: 'ci', kinds: ['change'] }).map((each) => [
+      each.Operation,
+      each.Object,
+      auditOutcomeOf(each),
+      each.DeniedBy,
+    ]),
     [
       ['job.plan', 'bad', 'denied', 'Sentinel policy no-bad (hard-mandatory)'],
+      ['job.validate', 'bad', 'denied', 'Sentinel policy no-bad (hard-mandatory)'],
       ['job.register', 'bad', 'denied', 'Sentinel policy no-bad (hard-mandatory)'],
       ['job.register', 'web', 'denied', 'namespace locked'],
       ['job.register', 'odd', 'failed', ''],

@@ -66,7 +66,7 @@ async function verifyOther(
 /** Has all servers verify their copies. */
 export async function verifyCluster(context: AuditContext, signal: AbortSignal): Promise<AuditVerification> {
   const { store } = evidenceLogOf(context);
-  await store.scan();
+  await evidenceLogOf(context).rescan();
   const Copies = await Promise.all([
     verifyCopy(context, signal),
     ...otherServers(context).map((server) => verifyOther(context, server, signal)),

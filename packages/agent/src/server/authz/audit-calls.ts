@@ -6,6 +6,7 @@ import {
   ACL_Authorize,
   CallSource,
   CatalogACL_Rights,
+  Job_Validate,
   Join_Claim,
   Join_Rejoin,
   make,
@@ -117,7 +118,8 @@ class CallAudit {
     const { method, args } = this.#incoming;
     if (this.#isDecided || lookups.has(method.name) || sourceOf(args)?.IsRecorded) return undefined;
     this.#isDecided = true;
-    const isRoutine = this.#plain.kind === 'read' && !isRefusal(outcome);
+    // Only its reply says whether a validation is a denial.
+    const isRoutine = this.#plain.kind === 'read' && !isRefusal(outcome) && method !== Job_Validate;
     // Agents' own calls, such as heartbeats, are not even counted.
     if (isRoutine && method.access.audit === 'none' && !sourceOf(args)?.Endpoint) return undefined;
 

@@ -301,12 +301,13 @@ async function validate(
   submitter: Submitter,
 ): Promise<Reply<typeof Job_Validate>> {
   const job = must(args.Job, 'Job');
-  const { errors, warnings } = await checkJob(context, job, submitter);
+  const { errors, warnings, deniedBy } = await checkJob(context, job, submitter);
   return {
     DriverConfigValidated: true,
     ValidationErrors: errors.length > 0 ? errors : null,
     Error: errors.length > 0 ? formatErrors(errors) : '',
     Warnings: formatWarnings(warnings),
+    ...(deniedBy.length > 0 && { DeniedBy: deniedBy.join(', ') }),
   };
 }
 

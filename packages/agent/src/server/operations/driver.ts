@@ -15,7 +15,7 @@ import {
 import { missingPermission } from '../authz/requirement.ts';
 import { type Stamp, stampFor } from '../core/stamp.ts';
 import { Attempt } from './attempt.ts';
-import { auditResult } from './audit-result.ts';
+import { auditRefusal, auditResult } from './audit-result.ts';
 import { type Activity, kindOf, type OperationContext } from './context.ts';
 import type { OperationStep } from './kind.ts';
 
@@ -124,6 +124,7 @@ export class OperationDriver {
     const error = row.IsCanceled
       ? undefined
       : await this.#attempt(row, this.#stepAt(row, row.Position), term);
+    if (error) auditRefusal(this.#context, row, error);
     const isLockout = Boolean(row.FinishWith);
     if (error && isLockout && isTemporary(error) && row.Resumptions < maxLockoutRetries) {
       await this.#context.clock.sleep(retryMs, term);

@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { make, Project_Scale, SentinelPolicy } from '@serai/api';
 import { matcher, type SearchCriteria } from '#audit';
 import { RecordedEvidence, TestCluster, TestProject, VirtualClock } from '#testing';
 
@@ -33,4 +34,26 @@ test('a release that fails after it was accepted is audited as failed, under bot
     'project.environment shop: ',
   ]);
   assert.equal(serverEvidence.events.at(-1)?.AccessorID, 'server');
+});
+
+test('a change that a policy refuses after it was accepted is a denial that names the policy', async (t) => {
+  const clock = new VirtualClock();
+  const serverEvidence = new RecordedEvidence(clock);
+  const cluster = await TestCluster.start(t, { clock, dependencies: { serverEvidence } });
+  const project = await new TestProject(cluster).addNode();
+  await project.release('one');
+  const policy = make(SentinelPolicy, {
+    Name: 'small',
+    Scope: 'submit-job',
+    EnforcementLevel: 'hard-mandatory',
+    Policy: 'main = rule { all job.task_groups as group { group.count < 3 } }',
+  });
+  await cluster.server.context.writes.write('test', (tx) => tx.put('sentinelPolicies', policy));
+  await project.ends(cluster.call(Project_Scale, { JobID: 'shop', Counts: { web: 3 } }), 'failed');
+
+  const refused = matcher({ kinds: ['change'], operation: 'job.*', outcome: 'denied' });
+  assert.deepEqual(
+    serverEvidence.events.filter(refused).map((each) => `${each.Operation} ${each.Object}: ${each.DeniedBy}`),
+    ['project.scale shop: Sentinel policy small (hard-mandatory)'],
+  );
 });

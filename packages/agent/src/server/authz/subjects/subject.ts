@@ -8,6 +8,7 @@ import {
   Job_Register,
   Job_Revert,
   Job_Scale,
+  Job_Validate,
   Node_Remove,
   Node_UpdateDrain,
   Node_UpdateEligibility,
@@ -109,6 +110,9 @@ const describers: ReadonlyMap<string, Describer> = new Map([
       args.PolicyOverride && 'overrides soft-mandatory policies',
     ),
   })),
+  describer(Job_Validate, ({ reply }) =>
+    reply?.DeniedBy ? { failure: { failure: 'denied', deniedBy: reply.DeniedBy } } : {},
+  ),
   describer(Job_Revert, ({ args }) => ({ detail: `to version ${args.JobVersion}` })),
   describer(Job_Scale, ({ args }) => ({
     detail: args.Count === null ? '' : `group ${args.Target?.['Group']} to ${args.Count}`,

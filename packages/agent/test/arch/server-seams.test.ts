@@ -30,8 +30,8 @@ test('an admission rule can be added with one file and one list entry', async ()
     console.log(JSON.stringify(found));
   `);
   assert.deepEqual(found, [
-    { errors: ['a job needs an owner'], warnings: [] },
-    { errors: [], warnings: ['owned'] },
+    { errors: ['a job needs an owner'], warnings: [], deniedBy: [] },
+    { errors: [], warnings: ['owned'], deniedBy: [] },
   ]);
 });
 

@@ -32,6 +32,7 @@ test('a job that requests more than any client allows is rejected, naming the se
   assert.deepEqual(await check(t, [closed, { ...open, Status: 'down' }], privileged), {
     errors: [],
     warnings: [],
+    deniedBy: [],
   });
 });
 
@@ -60,7 +61,7 @@ test('the error names the node that the job is constrained to', async (t) => {
 
 test('a job whose driver no client has is accepted with a warning', async (t) => {
   const job = jobWith({ Driver: 'docker', Config: { image: 'x', privileged: true } });
-  assert.deepEqual(await check(t, [], job), { errors: [], warnings: [] }, 'no client yet');
+  assert.deepEqual(await check(t, [], job), { errors: [], warnings: [], deniedBy: [] }, 'no client yet');
   const { errors, warnings } = await check(
     t,
     [{ Name: 'n1' }, { Drivers: { docker }, Datacenter: 'dc2' }],

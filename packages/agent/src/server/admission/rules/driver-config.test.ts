@@ -87,6 +87,7 @@ test('an invalid driver config rejects the job, and values with variables are le
   assert.deepEqual(await checkJob(server.context, ignored), {
     errors: [],
     warnings: ['task "t" in group "g": "network_aliases" has no effect in a group with its own network'],
+    deniedBy: [],
   });
   const mounting = jobWith({
     Driver: 'raw_exec',
@@ -104,7 +105,7 @@ test('a stored job with a config error can be updated, scaled and reverted, but 
   const job = await withJobDefaults(context, jobWith(misspelled));
   await context.writes.write('test', (tx) => upsertJob(tx, { job }));
   const updated = await checkJob(context, { ...job, Meta: { release: '2' } });
-  assert.deepEqual(updated, { errors: [], warnings: [misspelling] });
+  assert.deepEqual(updated, { errors: [], warnings: [misspelling], deniedBy: [] });
   await cluster.call(Job_Scale, { JobID: 'shop', Target: { Group: 'g' }, Count: 3 });
   await cluster.call(Job_Revert, { JobID: 'shop', JobVersion: 0 });
   assert.equal(context.store.snapshot().job('default', 'shop')?.Version, 2);
@@ -121,6 +122,14 @@ test('a config error is only a warning if a Nomad client has the driver', async 
     await context.writes.write('test', (tx) => upsertNode(tx, { node, nowIso: context.clock.nowIso() }));
     return await checkJob(context, jobWith(misspelled));
   };
-  assert.deepEqual(await check({ 'serai.version': '0.6.0' }), { errors: [misspelling], warnings: [] });
-  assert.deepEqual(await check({ 'nomad.version': '1.11.3' }), { errors: [], warnings: [misspelling] });
+  assert.deepEqual(await check({ 'serai.version': '0.6.0' }), {
+    errors: [misspelling],
+    warnings: [],
+    deniedBy: [],
+  });
+  assert.deepEqual(await check({ 'nomad.version': '1.11.3' }), {
+    errors: [],
+    warnings: [misspelling],
+    deniedBy: [],
+  });
 });

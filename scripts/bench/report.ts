@@ -28,6 +28,7 @@ const maxSeconds: Readonly<Record<string, number>> = {
   backup: 1_800,
   'cli-start': 600,
   projects: 600,
+  'audit-search': 1_800,
   websockets: 600,
   'cluster-network': 600,
 };

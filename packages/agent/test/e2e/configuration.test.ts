@@ -166,7 +166,7 @@ async function reportsPending(cluster: Cluster): Promise<void> {
   const broken = await cluster.serai('up -verbose');
   assert.equal(broken.code, 1);
   assert.match(broken.stdout + broken.stderr, /Access control += on[\s\S]*has errors/);
-  assert.match((await cluster.serai('audit posture')).stdout, /unused permissions: .*"acll".*"acl"\?\n$/);
+  assert.match((await cluster.serai('audit posture')).stdout, /config-pending: .*files have errors/);
   writeFileSync(cluster.file, original);
   assert.doesNotMatch(await cluster.ok('up'), /not in effect/);
 }

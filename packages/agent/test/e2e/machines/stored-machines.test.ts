@@ -36,7 +36,9 @@ const nextReleases = new Map<Workload, { directory: string; edit: string; advice
     shop,
     {
       directory: 'shop',
-      edit: `serai volume status -type=host | grep -q site || sed -i 's#:/site"#:/site:ro"#' compose.yaml`,
+      // The first release that changes a setting needs a value for each public name, even if that is its default.
+      edit: `serai volume status -type=host | grep -q site ||
+        { sed -i 's#:/site"#:/site:ro"#' compose.yaml; echo PORTS=802 >>.env; }`,
       advice: /\* web: \.\/site has been a read-only copy.*add ":ro"/,
     },
   ],

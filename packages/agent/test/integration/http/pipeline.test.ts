@@ -7,6 +7,7 @@ import { gunzipSync, inflateSync } from 'node:zlib';
 import {
   Agent_Host,
   Agent_Profile,
+  CallSource,
   Job_GetJob,
   Job_List,
   Job_Register,
@@ -49,6 +50,7 @@ test('a list response has the body and the query metadata headers', async (t) =>
     Forwarded: false,
     Fields: null,
     Sort: '',
+    Via: make(CallSource, { Address: '127.0.0.1', Verb: 'GET', Endpoint: '/v1/jobs', Operation: 'job.list' }),
   });
 });
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Buffers the most recent committed batches for followers. A follower that is further behind must reload all rows.
 
-import { AppError } from '#base';
+import { AppError, endOfTurn } from '#base';
 import type { Change, CommittedBatch } from './contract.ts';
 
 /**
@@ -75,7 +75,7 @@ export class BatchFeed {
         rows += batch.changes.length;
         if (rows < rowsPerTurn) continue;
         rows = 0;
-        await new Promise<void>((resolve) => setImmediate(resolve));
+        await endOfTurn();
       }
     } finally {
       this.#positions.delete(position);

@@ -2,6 +2,7 @@
 // Runs a scheduler, either synchronously or awaiting the result of each plan.
 
 import type { Evaluation } from '@serai/api';
+import { endOfTurn } from '#base';
 import type { Plan, PlanResult } from '#model';
 import { type EvalOutcome, type PlanResponse, type SchedulerDeps, yieldPoint } from './contract.ts';
 import type { StateView } from './fleet/state-view.ts';
@@ -28,8 +29,6 @@ export interface AsyncOptions extends SchedulerDeps {
   readonly yieldToEventLoop?: () => Promise<void>;
 }
 
-const oneTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
-
 /** Processes an evaluation synchronously, for tests, benchmarks and `job plan`. */
 export function processEvalSync(evaluation: Evaluation, options: SyncOptions): EvalOutcome {
   const steps = schedule(evaluation, options.state, options);
@@ -44,7 +43,7 @@ export async function processEval(evaluation: Evaluation, options: AsyncOptions)
   let step = steps.next();
   while (!step.done) {
     if (step.value === yieldPoint) {
-      await (options.yieldToEventLoop ?? oneTurn)();
+      await (options.yieldToEventLoop ?? endOfTurn)();
       step = steps.next();
     } else step = steps.next(await options.submit(step.value));
   }

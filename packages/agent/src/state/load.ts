@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Builds the tables from the stored rows that an engine provides at startup or after a restore.
 
-import { runCooperatively, type SlicedWork } from '#base';
+import { endOfTurn, runCooperatively, type SlicedWork } from '#base';
 import { AllocBlock, allocsPerBlock, type EncodedAlloc } from './allocs/alloc-block.ts';
 import type { AllocLimits } from './allocs/alloc-slots.ts';
 import type { KnownBuckets } from './allocs/alloc-table.ts';
@@ -53,7 +53,7 @@ export async function loadTables(
   for await (const row of rows) {
     loader.add(row);
     count += 1;
-    if (count % rowsPerTurn === 0) await new Promise<void>((resolve) => setImmediate(resolve));
+    if (count % rowsPerTurn === 0) await endOfTurn();
   }
   return runCooperatively(loader.finish());
 }

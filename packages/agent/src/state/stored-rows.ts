@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Converts tables to stored rows, the inverse of loading the state.
 
+import { endOfTurn } from '#base';
 import type { TableIndexes } from './reader.ts';
 import type { StoredRow } from './state-engine.ts';
 import type { TableSet } from './table-set.ts';
@@ -21,7 +22,7 @@ export async function* storedRows(tables: TableSet, indexes: TableIndexes): Asyn
     for (const [, row] of tables[name].rows.entries()) {
       yield storedRow(name, row as TableRows[typeof name], jobText);
       written += 1;
-      if (written % rowsPerTurn === 0) await new Promise<void>((resolve) => setImmediate(resolve));
+      if (written % rowsPerTurn === 0) await endOfTurn();
     }
   }
 }

@@ -2,7 +2,7 @@
 // The queue in front of an audit sink. It batches lines while a write is in progress, retries failures and notifies
 // waiting calls.
 
-import { AppError, type Clock, type Logger, type Metrics, type Timer } from '#base';
+import { AppError, type Clock, endOfTurn, type Logger, type Metrics, type Timer } from '#base';
 import type { Sink } from './sink.ts';
 
 /**
@@ -12,8 +12,6 @@ import type { Sink } from './sink.ts';
 export const maxPendingLength = 16 * 1024 * 1024;
 /** Milliseconds between attempts to write to an audit log destination that failed. */
 export const sinkRetryMs = 1_000;
-
-const endOfTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 /** Settings of the write queue in front of an audit log sink: whether calls that can't be recorded are rejected. */
 export interface SinkQueueOptions {

@@ -9,12 +9,15 @@ export function runToCompletion<T>(work: SlicedWork<T>): T {
   for (let slice = work.next(); ; slice = work.next()) if (slice.done) return slice.value;
 }
 
+/** Resolves once the event loop has handled the input that is waiting. */
+export const endOfTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+
 /**
  * Runs a generator of long-running work to the end and returns its result, letting the event loop run at each `yield`.
  */
 export async function runCooperatively<T>(work: SlicedWork<T>): Promise<T> {
   for (let slice = work.next(); ; slice = work.next()) {
     if (slice.done) return slice.value;
-    await new Promise<void>((resolve) => setImmediate(resolve));
+    await endOfTurn();
   }
 }

@@ -4,7 +4,7 @@
 
 import type { Allocation, CheckQueryResult, Node, Service, ServiceRegistration } from '@serai/api';
 import type { KeyedSemaphore } from '#base';
-import { AppError, type Clock, type Logger, TaskSet } from '#base';
+import { AppError, type Clock, endOfTurn, type Logger, TaskSet } from '#base';
 import type { CheckOutcome } from '#checks';
 import type { DriverNetwork } from '#drivers';
 import { findTaskGroup, isAllocRestarting, portWaitEventType } from '#model';
@@ -457,7 +457,7 @@ export class AllocServices {
     if (this.#hasNewResults) return;
     this.#hasNewResults = true;
     this.#work.run('check results', async () => {
-      await new Promise((resolve) => setImmediate(resolve));
+      await endOfTurn();
       this.#hasNewResults = false;
       if (this.#work.signal.aborted) return;
       // A container that turns out to have no check must get its gate before its health is judged.

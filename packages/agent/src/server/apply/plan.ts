@@ -3,7 +3,7 @@
 
 import type { ApplyObject, ApplyRequest, UndeployedJob } from '@serai/api';
 import { type RefusedJob, refusedJobsOf } from '#audit';
-import { AppError } from '#base';
+import { AppError, endOfTurn } from '#base';
 import { isPartlyInEffect } from '#model';
 import { type AppliedObjectRow, appliedObjectId, appliedObjectKey, type StateReader } from '#state';
 import { checkIngress } from '../admission/rules/ingress.ts';
@@ -68,7 +68,7 @@ class Problems {
 
   async attempt(path: string, work: () => unknown): Promise<void> {
     // A large directory must not hold up other requests.
-    await new Promise<void>((resolve) => setImmediate(resolve));
+    await endOfTurn();
     try {
       await work();
     } catch (error) {

@@ -9,7 +9,7 @@ import {
   Operator_SnapshotRestore,
   Operator_SnapshotSave,
 } from '@serai/api';
-import { testHttp } from '#testing';
+import { testHttp, until } from '#testing';
 
 const frame = (text: string) => ({ Error: null, Payload: Buffer.from(text) });
 
@@ -70,6 +70,26 @@ test('the stream ends when the reader disconnects', async (t) => {
   });
   await closed.promise;
   assert.equal(rpc.streams[0]?.closed, true);
+});
+
+test('a stream is canceled if its reader has disconnected during authentication', async (t) => {
+  const identity = Promise.withResolvers<{ accessorId: string }>();
+  const authenticate = t.mock.fn(() => identity.promise);
+  const { ask, port, rpc } = await testHttp(t, { dependencies: { authenticator: { authenticate } } });
+  const reader = get({ port, path: '/v1/client/fs/logs/a1?task=web&type=stderr&follow=true' });
+  reader.on('error', () => {});
+  await until(() => authenticate.mock.callCount() === 1);
+  reader.destroy();
+  // By the end of another request, the server has seen the disconnect.
+  await ask('GET /unknown');
+  const isAborted = new Promise((resolve) =>
+    rpc.onStream(FileSystem_Logs, () => {
+      resolve(rpc.calls.at(-1)?.signal?.aborted);
+      return framesOf();
+    }),
+  );
+  identity.resolve({ accessorId: 'a1' });
+  assert.equal(await isAborted, true);
 });
 
 test('a slow reader applies backpressure to the source', async (t) => {

@@ -17,4 +17,8 @@ export const differences: Readonly<Record<string, { readonly today: Outcome; rea
     today: ['exit 1'],
     reason: "A second project can't write to another's volume unless it asks for that.",
   },
+  'deploy-worker-from-web-image': {
+    today: ['exit 1'],
+    reason: 'A release from other files than the last, here with a new override file, needs `-yes`.',
+  },
 };

@@ -21,7 +21,8 @@ export const keyNotes: Readonly<Record<string, string>> = {
   'ports.serf': 'UDP and TCP port for gossip between servers.',
   'addresses.http': 'Space-separated bind addresses of the HTTP API. Default: `bind_addr`.',
   'addresses.rpc': 'Bind address for RPC. Default: `bind_addr`.',
-  'addresses.serf': 'Bind address for gossip. Default: `bind_addr`.',
+  'addresses.serf':
+    'Bind address for gossip. Default: [the advertised address](agent.md#choice-of-address), or `bind_addr`.',
   'advertise.http': 'Advertised HTTP address, with an optional port.',
   'advertise.rpc': 'RPC address advertised to clients, with an optional port.',
   'advertise.serf': 'Gossip address advertised to other servers.',

@@ -35,6 +35,7 @@ export * from './objects/fleet-map.ts';
 export * from './objects/image.ts';
 export * from './objects/impact.ts';
 export * from './objects/import.ts';
+export * from './objects/incoming.ts';
 export * from './objects/ingress.ts';
 export * from './objects/job.ts';
 export * from './objects/job-overview.ts';

@@ -144,10 +144,10 @@ export function agentOptions(config: CompiledConfig, from: AgentEnvironment): Ag
 
 function etcdMigrationOptions({
   server: { state },
-  bind,
+  peerBind,
 }: CompiledConfig): NonNullable<AgentOptions['moveToEtcd']> {
   return {
-    peerListener: state.peerAddress === '' ? { host: bind.rpc, port: state.peerPort } : undefined,
+    peerListener: state.peerAddress === '' ? { host: peerBind.etcd, port: state.peerPort } : undefined,
     allowed: state.engine !== 'embedded',
     binary: state.etcdBinary,
   };

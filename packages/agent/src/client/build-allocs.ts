@@ -19,8 +19,8 @@ import type { TaskApi } from './identity/task-api.ts';
 import type { NodeImages } from './images/node-images.ts';
 import { awaitIngressDrain } from './ingress/drain.ts';
 import type { NodeMesh } from './mesh/node-mesh.ts';
-import { fetchNodeAddresses } from './networks/backend-guard.ts';
 import type { ClientNetworks } from './networks/build-networks.ts';
+import { fetchNodeAddresses } from './networks/incoming-feed.ts';
 import type { Registration } from './node/registration.ts';
 import type { ClientDependencies, ClientOptions } from './options.ts';
 import type { SecretPlugins } from './secrets/secret-plugins.ts';
@@ -54,6 +54,7 @@ export interface AllocsParts
   /** Resolves once the servers' list of this node's allocations has been applied. */
   readonly untilListed: (signal: AbortSignal) => Promise<void>;
   readonly networks: ClientNetworks['networks'];
+  readonly incoming: ClientNetworks['incoming'];
   readonly guests: Guests | undefined;
   readonly mesh: NodeMesh;
   readonly images: NodeImages;

@@ -9,6 +9,7 @@ import { Lifecycle, type Logger, makeDirectory, must, Notifier, TaskSet } from '
 import type { KeptTasks } from '#drivers';
 import type { NativeMeshTask } from '#mesh';
 import { wasResumed } from '#model';
+import type { ApiGate, GuardFacts } from '#network';
 import { noDiagnostics, type Router } from '#rpc';
 import { isMigrateToken } from '#secrets';
 import { ClientVaultConfig } from '#vault';
@@ -142,7 +143,8 @@ export class Client {
     const unsubscribe = this.#deps.conditions.onChange(() => this.#conditionsChanged());
     this.#lifecycle.onStop('task API', async () => this.#taskApi?.closeAll());
     await this.#network.networks?.load();
-    this.#lifecycle.onStop('node addresses', async () => this.#network.nodeAddresses?.stop());
+    this.#network.incoming?.start();
+    this.#lifecycle.onStop('incoming rules', async () => this.#network.incoming?.stop());
     await this.#network.cluster?.start();
     this.#lifecycle.onStop('cluster network', async () =>
       this.#network.cluster?.stop({ isLeaving: this.#endsTasks }),
@@ -213,6 +215,16 @@ export class Client {
 
   get nodeId(): string {
     return this.#running.identity.nodeId;
+  }
+
+  /** Who may reach the API. Undefined if everybody may. */
+  get apiGate(): ApiGate | undefined {
+    return this.#network.networks?.firewall.apiGate;
+  }
+
+  /** Returns what decides who may reach the ports of allocations. */
+  guardFacts(): GuardFacts | undefined {
+    return this.#network.networks?.firewall.guardFacts();
   }
   /** The node as it is registered. */
   get node(): Node {
@@ -428,6 +440,7 @@ export class Client {
       host: this.#host,
       guests: this.#network.cluster?.guests,
       networks: this.#network.networks,
+      incoming: this.#network.incoming,
       mesh: this.#mesh,
       images: this.images,
       taskApi: this.#taskApi,

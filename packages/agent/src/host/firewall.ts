@@ -12,6 +12,7 @@ export interface ExpectedPorts {
   readonly cluster: Readonly<Record<Protocol, readonly PortRange[]>>;
 }
 
+type Named = Pick<HostFirewall, 'kind' | 'chain'>;
 type Protocol = 'tcp' | 'udp';
 type PortRange = number | readonly [number, number];
 
@@ -20,7 +21,7 @@ export interface FirewallFacts {
   /** Undefined if the rules can't be read, as without root. */
   readonly listing: FirewallListing | undefined;
   readonly expected: ExpectedPorts;
-  /** The ports that allocations publish. Undefined on a machine that runs no tasks. */
+  /** The published ports to which the firewall does not apply. Undefined on a machine that runs no tasks. */
   readonly published: readonly number[] | undefined;
   /** The value of `published_ports_allow_from`. Undefined if it allows everybody. */
   readonly allowFrom: readonly string[] | undefined;
@@ -71,30 +72,13 @@ export function checkFirewall(facts: FirewallFacts): {
       networkNoteLabels.published,
       `open to this node${allowFrom.map((each) => `, ${each}`).join('')} only`,
     ]);
+  else if (names !== '' && open.length === 0)
+    notes.push([networkNoteLabels.published, `open to the cluster's nodes, and to whom ${names} allows`]);
   else if (names !== '') {
-    const now = open.length > 0 ? ` (now ${portList(open)})` : '';
-    notes.push([
-      networkNoteLabels.published,
-      `static ports in cluster mode, and the ports of bridge groups and containers, are OPEN in spite of ${names}${now}. To limit them: ${allowListSetting}`,
-    ]);
     const what = `everybody can reach the published ${portList(open)} in spite of ${names}`;
-    if (open.length > 0)
-      conditions.push({ kind: 'exposure', id: 'published-ports', what, fix: allowListSetting });
-    conditions.push(...bypassedDenials(all, open));
+    conditions.push({ kind: 'exposure', id: 'published-ports', what, fix: allowListSetting });
   }
   return { conditions, notes };
-}
-
-/** A port that the default policy blocks may be meant to be open, but one that a rule denies is not. */
-function bypassedDenials(firewalls: readonly HostFirewall[], open: readonly number[]): NodeCondition[] {
-  const denying = (port: number): HostFirewall[] =>
-    firewalls.filter(({ blocksByRule }) => blocksByRule({ port, protocol: 'tcp', isPublic: true }));
-  const denied = open.filter((port) => denying(port).length > 0);
-  if (denied.length === 0) return [];
-  const names = [...new Set(denied.flatMap(denying).map(({ kind }) => kind))].join(' and ');
-  const what = `everybody can reach the published ${portList(denied)}, although a rule of ${names} denies that`;
-  const fix = `set ${allowListSetting} and restart the agent, or remove the port from its job`;
-  return [{ kind: 'warning', id: 'denied-ports', what, fix }];
 }
 
 function errorConditions({ rulesError, admissionError, forwardingError }: FirewallFacts): NodeCondition[] {
@@ -130,13 +114,29 @@ function blocked(
     }),
   );
   if (found.length === 0) return undefined;
-  const isTransient = found.some(({ firewall }) => firewall.kind === 'nftables');
-  const keep = isTransient ? ' # to keep it after a reload, also add it to /etc/nftables.conf' : '';
   return {
     by: [...new Set(found.map(({ firewall }) => firewall.kind))].join(' and '),
     ports: portList([...new Set(found.flatMap(({ ranges }) => rangeTexts(ranges, '-')))]),
-    fix: found.map((each) => allowCommand(each, isPublic)).join('; ') + keep,
+    fix:
+      found.map((each) => allowCommand(each, isPublic)).join('; ') +
+      keepNote(found.map(({ firewall }) => firewall.kind)),
   };
+}
+
+/** The files from which these firewalls are loaded at a boot. The commands of the others store their rules. */
+const ruleFiles: Partial<Record<HostFirewall['kind'], string>> = {
+  nftables: '/etc/nftables.conf',
+  iptables: '/etc/iptables/rules.v4',
+};
+
+function keepNote(kinds: readonly HostFirewall['kind'][]): string {
+  const files = [...new Set(kinds)].flatMap((kind) => ruleFiles[kind] ?? []);
+  return files.length > 0 ? ` # to keep it after a reboot, also add it to ${files.join(' and ')}` : '';
+}
+
+/** Returns the command that opens a port to everybody in a firewall. */
+export function openCommand(firewall: Named, port: number, protocol: Protocol): string {
+  return allowCommand({ firewall, protocol, ranges: [port] }, true) + keepNote([firewall.kind]);
 }
 
 const rangeTexts = (ranges: readonly PortRange[], dash: string): string[] =>
@@ -148,11 +148,7 @@ function portList(ports: readonly (number | string)[]): string {
 }
 
 function allowCommand(
-  {
-    firewall,
-    protocol,
-    ranges,
-  }: { firewall: HostFirewall; protocol: Protocol; ranges: readonly PortRange[] },
+  { firewall, protocol, ranges }: { firewall: Named; protocol: Protocol; ranges: readonly PortRange[] },
   isPublic: boolean,
 ): string {
   const from = (text: string): string => (isPublic ? '' : text.replace('%', '<network>'));

@@ -4,5 +4,5 @@
 
 export * from './check.ts';
 export * from './facts.ts';
-export { checkFirewall, type ExpectedPorts } from './firewall.ts';
+export { checkFirewall, type ExpectedPorts, openCommand } from './firewall.ts';
 export { parseOsRelease } from './packages.ts';

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The interfaces that the HTTP module needs from the rest of the agent.
 
+import type { Socket } from 'node:net';
 import type {
   AgentMember,
   AgentTls,
@@ -196,6 +197,8 @@ export interface HttpDependencies extends Services {
   /** Looks up an allocation for the audit log. Only servers can. */
   readonly findAllocation?: (id: string) => Pick<Allocation, 'Namespace' | 'JobID'> | undefined;
   readonly metrics: Metrics;
+  /** Returns false for a connection from outside the networks that may reach the API. */
+  readonly admits?: (socket: Socket) => boolean;
   /** Decides whether the port speaks HTTPS; without it the port is plain. */
   readonly tls?: TlsStore;
 }

@@ -53,7 +53,7 @@ function joinSettings({ join: { server: join }, server, bind }: CompiledConfig, 
 /** Extracts a server's gossip settings from the configuration. */
 export function gossipSettings(config: CompiledConfig, advertise: HostPort): GossipSettings {
   return {
-    bind: { host: config.bind.serf, port: config.ports.serf },
+    bind: { host: config.peerBind.gossip, port: config.ports.serf },
     advertise,
     key: config.gossipKey,
     join: joinSettings(config, advertise),

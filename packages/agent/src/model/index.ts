@@ -77,6 +77,7 @@ export * from './drivers/task-users.ts';
 export { awaitsDisk, diskSetAsideReason, isDiskSetAside, keepsDisk } from './ephemeral-disk.ts';
 export * from './equality.ts';
 export * from './healthcheck.ts';
+export * from './host-ports.ts';
 export { ignoresIdentityTtl } from './identity-ttl.ts';
 export * from './ingress-warning.ts';
 export * from './job-changed.ts';

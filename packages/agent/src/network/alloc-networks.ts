@@ -34,7 +34,7 @@ import {
 } from './namespaces.ts';
 import type { NetworkHost } from './network-host.ts';
 import { type NetworkRecord, NetworkRecordStore, placeholderRecord } from './network-record.ts';
-import { type NodeAddressFeed, NodeFirewall } from './node-firewall.ts';
+import { NodeFirewall } from './node-firewall.ts';
 import { freeHostPorts, readListeners } from './node-listeners.ts';
 import { type HostPort, hostPorts, portMappings, publishedPorts } from './ports.ts';
 import { noNetworkFiles, type TaskNetworkFiles, writeTaskFiles } from './task-files.ts';
@@ -63,6 +63,8 @@ export interface NetworkOptions {
   readonly publishEverywhere: boolean;
   /** The networks that may reach published ports, besides the node and its tasks. Absent for all. */
   readonly allowFrom?: readonly string[] | undefined;
+  /** Whether everybody may reach dynamic and published ports, whatever the host's firewall says. */
+  readonly opensPorts?: boolean;
 }
 
 /** What an allocation in cluster mode asks for. */
@@ -101,7 +103,6 @@ export interface NetworkDependencies {
   readonly dockerGateway?: () => string | undefined;
   /** Undefined if the client has no cluster network. */
   readonly cluster?: ClusterLink;
-  readonly nodeAddresses?: NodeAddressFeed;
 }
 
 /** The network that an allocation needs: its mode, host name, DNS settings and ports. */
@@ -380,11 +381,9 @@ export class AllocNetworks {
   }
 
   /** Whether the agent's firewall rules depend on a network. */
-  #hasRules({ mode, attachment, cluster }: NetworkRecord): boolean {
-    return (
-      mode === 'bridge' ||
-      ((attachment !== null || cluster !== undefined) && this.#options.allowFrom !== undefined)
-    );
+  #hasRules({ mode, attachment, cluster, ports }: NetworkRecord): boolean {
+    const isLimited = ports.length > 0 || this.#options.allowFrom !== undefined;
+    return mode === 'bridge' || ((attachment !== null || cluster !== undefined) && isLimited);
   }
 
   async #networkOf(mode: string): Promise<CniNetwork | null> {

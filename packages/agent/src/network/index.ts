@@ -4,6 +4,7 @@
 
 export { countAcceptedConnections } from './accepted-connections.ts';
 export * from './alloc-networks.ts';
+export { ApiGate } from './api-gate.ts';
 export type { BridgeOptions } from './bridge-network.ts';
 export { clusterHostProblems } from './cluster/cluster-host.ts';
 export { ClusterMember, serverConflict } from './cluster/cluster-member.ts';
@@ -16,12 +17,15 @@ export { NetworkView } from './cluster/view.ts';
 export { tryTunnel } from './cluster/wireguard.ts';
 export { listFirewall } from './firewall/firewall.ts';
 export * from './firewall/host-firewall.ts';
+export type { GuardFacts } from './firewall/port-guards.ts';
 export { runHostCommand } from './host-command.ts';
+export { machinePorts } from './machine-ports.ts';
 export { resolvConf } from './names/resolv-conf.ts';
 export { listenInNamespace } from './namespace-listener.ts';
 export * from './network-detector.ts';
 export { type NetworkHost, networkHost } from './network-host.ts';
-export type { FirewallStatus, HostNetworkUse, NodeAddressFeed } from './node-firewall.ts';
+export type { FirewallStatus, HostNetworkUse, IncomingView } from './node-firewall.ts';
+export { readListeners } from './node-listeners.ts';
 export * from './nomad-networks.ts';
 export type { TaskNetworkFiles } from './task-files.ts';
 export { tryConnection } from './trial/trial.ts';

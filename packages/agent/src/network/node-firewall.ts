@@ -5,14 +5,29 @@ import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
-import { bool, decode, int, list, map, type Static, str, struct } from '@serai/api';
+import { bool, decode, IncomingRules, int, list, map, opt, type Static, str, struct } from '@serai/api';
 import { AppError, type Logger, writeFileAtomic } from '#base';
+import { ApiGate } from './api-gate.ts';
 import type { BridgeOptions } from './bridge-network.ts';
 import { interfacePrefixes } from './cluster/rules.ts';
 import type { BridgeTraffic, IpFamily } from './firewall/bridge-traffic.ts';
 import { Firewall, type FirewallPolicy } from './firewall/firewall.ts';
 import type { FirewallListing } from './firewall/host-firewall.ts';
-import { type ClusterUse, engineInterfaces, type NodePort, type TaskAccess } from './firewall/task-access.ts';
+import {
+  closesPorts,
+  filteredPorts,
+  type GuardFacts,
+  isOfFamily,
+  portGuards,
+} from './firewall/port-guards.ts';
+import { admitsStrangers } from './firewall/port-verdict.ts';
+import {
+  type ClusterUse,
+  engineInterfaces,
+  type FilteredPort,
+  type NodePort,
+  type TaskAccess,
+} from './firewall/task-access.ts';
 import { forwardingSettings, restoreSettings } from './forwarding.ts';
 import type { NetworkHost } from './network-host.ts';
 import type { NetworkRecord } from './network-record.ts';
@@ -29,16 +44,21 @@ const StoredUse = struct('host network use', {
 /** What an allocation without a group network uses of the node's addresses. */
 export interface HostNetworkUse extends Static<typeof StoredUse> {}
 
-/** The guarded ports by allocation, and the nodes' addresses, which are empty until the servers have sent them. */
-const StoredGuards = struct('guarded ports', { ports: map(list(int)), nodes: list(str) });
+/** The backend ports and the dynamic ports by allocation, and what the servers have sent last. */
+const StoredGuards = struct('guarded ports', {
+  ports: map(list(int)),
+  dynamic: map(list(int)),
+  nodes: list(str),
+  rules: opt(IncomingRules),
+});
 
-/** Supplies the addresses of the cluster's nodes. */
-export interface NodeAddressFeed {
-  /** Applies each new list for as long as it is needed. Resolves after the first attempt to get one. */
-  follow(reader: {
-    readonly isNeeded: () => boolean;
-    readonly apply: (addresses: readonly string[]) => Promise<void>;
-  }): Promise<void>;
+/** What the servers say about who may connect to a node. */
+export type IncomingView = Pick<GuardFacts, 'nodes' | 'rules'>;
+
+/** The ports of an allocation that are closed by default. Undefined keeps those that are stored. */
+export interface GuardedPorts {
+  readonly backends: readonly number[] | undefined;
+  readonly dynamic: readonly number[];
 }
 
 /** The settings of a node's firewall rules. */
@@ -47,6 +67,8 @@ export interface NodeFirewallOptions {
   readonly bridge: BridgeOptions;
   /** The networks that may reach published ports, besides the node and its tasks. Absent for all. */
   readonly allowFrom?: readonly string[] | undefined;
+  /** Whether everybody may reach dynamic and published ports, whatever the host's firewall says. */
+  readonly opensPorts?: boolean;
 }
 
 /** What a node's firewall rules need: host access, a logger, and the networks of its allocations. */
@@ -56,23 +78,19 @@ export interface NodeFirewallDependencies {
   readonly networks: () => Iterable<NetworkRecord>;
   /** Returns the gateway of Docker's default network, on which the DNS proxy listens, if it is known. */
   readonly dockerGateway?: (() => string | undefined) | undefined;
-  readonly nodeAddresses?: NodeAddressFeed | undefined;
 }
 
 /** The state of a node's firewall rules, for the host check. */
 export interface FirewallStatus {
   /** The host's rules at the last check. Undefined while no allocation needs any. */
   readonly listing: FirewallListing | undefined;
-  /** The ports that are published to other machines. */
+  /** The published ports to which the host's firewall does not apply. */
   readonly published: readonly number[];
   /** Why the agent's own rules could not be applied. */
   readonly rulesError: string | undefined;
   /** Why the host's firewall does not admit tasks. */
   readonly admissionError: string | undefined;
 }
-
-const isOfFamily = (address: string, family: IpFamily): boolean =>
-  address === '' || address.includes(':') === (family === 'ipv6');
 
 /** Maintains the firewall rules for a node's allocations. */
 export class NodeFirewall {
@@ -82,7 +100,11 @@ export class NodeFirewall {
   readonly #firewall: Firewall;
   readonly #uses = new Map<string, HostNetworkUse>();
   readonly #guarded = new Map<string, readonly number[]>();
-  #nodes: readonly string[] = [];
+  readonly #dynamic = new Map<string, readonly number[]>();
+  #incoming: IncomingView = { nodes: [], rules: undefined };
+  #apiGate: ApiGate | undefined;
+  /** Whether guards have changed since the last sync began. */
+  #hasNewGuards = false;
   #hasIpv6 = false;
   #saving: Promise<void> = Promise.resolve();
   #rulesError: string | undefined;
@@ -95,7 +117,7 @@ export class NodeFirewall {
     this.#deps = dependencies;
     this.#owner = createHash('sha256').update(options.stateDir).digest('hex').slice(0, 8);
     const { run } = dependencies.machine;
-    this.#firewall = new Firewall(this.#owner, { run, policies: () => this.#policies() });
+    this.#firewall = new Firewall(this.#owner, { run, policies: (listing) => this.#policies(listing) });
   }
 
   /** Loads the ports from before an agent restart, so that no rule is missing while allocations are restored. */
@@ -110,18 +132,23 @@ export class NodeFirewall {
       .catch(() => null);
     for (const [allocId, ports] of Object.entries(guards?.ports ?? {}))
       this.#guarded.set(allocId, ports ?? []);
-    this.#nodes = guards?.nodes ?? [];
+    for (const [allocId, ports] of Object.entries(guards?.dynamic ?? {}))
+      this.#dynamic.set(allocId, ports ?? []);
+    this.#incoming = { nodes: guards?.nodes ?? [], rules: guards?.rules };
     await this.#firewall.adopt();
   }
 
   get status(): FirewallStatus {
     const { listing, admissionError } = this.#firewall;
-    const published = [...new Set(this.#published().map(({ hostPort }) => hostPort))].sort((a, b) => a - b);
+    const facts = this.guardFacts();
+    const bypassing = closesPorts(facts) ? [] : facts.published;
+    const published = [...new Set(bypassing.map(({ hostPort }) => hostPort))].sort((a, b) => a - b);
     return { listing, admissionError, published, rulesError: this.#rulesError };
   }
 
   /** Brings the rules up to date. @throws AppError if they can't be applied */
   sync(): Promise<void> {
+    this.#hasNewGuards = false;
     return this.#noteError(this.#firewall.sync());
   }
 
@@ -181,34 +208,64 @@ export class NodeFirewall {
     });
   }
 
-  /**
-   * Limits an allocation's ports to the cluster's nodes and the allow list. Call it before its tasks start. `isRestored`
-   * says that they may be running already, so it does not wait for the servers. A failure shows in `status`.
-   */
-  async guard(
-    allocId: string,
-    ports: readonly number[],
-    { isRestored }: { readonly isRestored: boolean },
-  ): Promise<void> {
+  /** Records the ports of an allocation that are closed by default. The next `sync` or `applyGuards` closes them. */
+  async guard(allocId: string, { backends, dynamic }: GuardedPorts): Promise<void> {
     if (!this.#deps.machine.isRoot) return;
-    const isChanged = ports.join() !== (this.#guarded.get(allocId) ?? []).join();
-    if (ports.length > 0) this.#guarded.set(allocId, ports);
-    else this.#guarded.delete(allocId);
-    if (isChanged) await this.#applyGuards();
-    if (ports.length === 0) return;
-    const first = this.#deps.nodeAddresses?.follow({
-      isNeeded: () => this.#guarded.size > 0,
-      apply: (addresses) => {
-        this.#nodes = addresses;
-        return this.#applyGuards();
-      },
-    });
-    if (!isRestored) await first;
+    const changes = [
+      backends && replace(this.#guarded, allocId, backends),
+      replace(this.#dynamic, allocId, dynamic),
+    ];
+    if (!changes.includes(true)) return;
+    await this.#saveGuards();
+    this.#hasNewGuards = true;
   }
 
-  async #applyGuards(): Promise<void> {
-    const stored = () => ({ ports: Object.fromEntries(this.#guarded), nodes: this.#nodes });
-    await Promise.all([this.#save(this.#guardsPath, stored), this.sync().catch(() => {})]);
+  /** Applies the guards that no sync has applied yet. Call it before an allocation's tasks start. A failure shows in `status`. */
+  async applyGuards(): Promise<void> {
+    if (this.#hasNewGuards) await this.sync().catch(() => {});
+  }
+
+  /** Who may reach the API, as the servers have said last, also before an agent restart. Undefined if everybody may. */
+  get apiGate(): ApiGate | undefined {
+    const { nodes, rules } = this.#incoming;
+    if (rules?.APIAllowFrom?.length) this.#apiGate ??= new ApiGate([...rules.APIAllowFrom, ...nodes]);
+    return this.#apiGate;
+  }
+
+  /** Applies what the servers say about who may connect. A failure shows in `status`. */
+  async setIncoming(incoming: IncomingView): Promise<void> {
+    this.#incoming = incoming;
+    this.#apiGate = undefined;
+    await Promise.all([this.#saveGuards(), this.sync().catch(() => {})]);
+  }
+
+  /** Returns what decides who may reach the ports of allocations. */
+  guardFacts(family: IpFamily = 'ipv4'): GuardFacts {
+    return {
+      ...this.#incoming,
+      allowFrom: this.#options.allowFrom,
+      opensPorts: this.#options.opensPorts === true,
+      backends: [...this.#guarded.values()].flat(),
+      dynamic: [...this.#dynamic.values()].flat(),
+      published: this.#published(family),
+    };
+  }
+
+  /** Returns those of these published ports that the host's firewall closed at the last sync. */
+  closedPorts(numbers: readonly number[]): FilteredPort[] {
+    const { listing } = this.#firewall;
+    const facts = this.guardFacts();
+    const published = facts.published.filter(({ hostPort }) => numbers.includes(hostPort));
+    const filtered = listing ? filteredPorts({ ...facts, published }, listing, 'ipv4') : [];
+    return filtered.filter((port) => !admitsStrangers(port));
+  }
+
+  #saveGuards(): Promise<void> {
+    return this.#save(this.#guardsPath, () => ({
+      ports: Object.fromEntries(this.#guarded),
+      dynamic: Object.fromEntries(this.#dynamic),
+      ...this.#incoming,
+    }));
   }
 
   /** Lets the cluster network's traffic, and its tunnel's UDP port unless that is 0, through the host's firewall. */
@@ -221,13 +278,16 @@ export class NodeFirewall {
 
   /** Removes the rules that `admit` and `guard` added for the allocations that match. */
   async release(matches: (allocId: string) => boolean): Promise<void> {
-    const unguarded = [...this.#guarded.keys()].filter(matches);
-    for (const allocId of unguarded) this.#guarded.delete(allocId);
-    if (unguarded.length > 0) await this.#applyGuards();
-    const ended = [...this.#uses.keys()].filter(matches);
-    if (ended.length === 0) return;
-    for (const allocId of ended) this.#uses.delete(allocId);
-    await Promise.all([this.#save(), this.sync().catch(() => {})]);
+    const forget = (all: Map<string, unknown>): boolean =>
+      [...all.keys()].filter((allocId) => matches(allocId) && all.delete(allocId)).length > 0;
+    const hadGuards = [this.#guarded, this.#dynamic].map(forget).includes(true);
+    const hadUses = forget(this.#uses);
+    if (hadGuards || hadUses)
+      await Promise.all([
+        hadGuards && this.#saveGuards(),
+        hadUses && this.#save(),
+        this.sync().catch(() => {}),
+      ]);
   }
 
   /** Returns the static ports that the host's own services listen on. A job must not get rules for those by naming them. */
@@ -272,7 +332,7 @@ export class NodeFirewall {
     return this.#saving;
   }
 
-  #published(family: IpFamily = 'ipv4'): NodePort[] {
+  #published(family: IpFamily): NodePort[] {
     const containers = [...this.#uses.values()].filter(({ hasContainers }) => hasContainers);
     const hasSubnet = family === 'ipv4' || this.#options.bridge.subnetIpv6 !== '';
     const groups = [...this.#deps.networks()].filter(
@@ -283,16 +343,17 @@ export class NodeFirewall {
       .filter(({ hostAddress }) => !isLoopback(hostAddress));
   }
 
-  async #policies(): Promise<FirewallPolicy[]> {
+  async #policies(listing: FirewallListing | undefined): Promise<FirewallPolicy[]> {
     const families: readonly IpFamily[] = ['ipv4', 'ipv6'];
     this.#gateway = this.#deps.dockerGateway?.() ?? this.#gateway;
-    if (this.#guarded.size > 0) this.#hasIpv6 = await this.#deps.machine.exists('/proc/net/if_inet6');
-    const isNeeded = families.some((family) => this.#access(family, []));
+    if (this.#guarded.size + this.#dynamic.size > 0)
+      this.#hasIpv6 = await this.#deps.machine.exists('/proc/net/if_inet6');
+    const isNeeded = families.some((family) => this.#access(family, [], undefined));
     const engines = engineInterfaces((isNeeded && (await this.#deps.machine.read('/proc/net/dev'))) || '');
     return families.map((family) => ({
       family,
       traffic: this.#traffic(family),
-      access: this.#access(family, engines),
+      access: this.#access(family, engines, listing),
     }));
   }
 
@@ -311,7 +372,11 @@ export class NodeFirewall {
     };
   }
 
-  #access(family: IpFamily, engines: readonly string[]): TaskAccess | undefined {
+  #access(
+    family: IpFamily,
+    engines: readonly string[],
+    listing: FirewallListing | undefined,
+  ): TaskAccess | undefined {
     const { allowFrom, bridge } = this.#options;
     const uses = [...this.#uses.values()];
     const ofFamily = (ports: readonly NodePort[]): NodePort[] =>
@@ -323,9 +388,12 @@ export class NodeFirewall {
     const hasBridge = this.#traffic(family) !== undefined;
     const hasContainers = uses.some((use) => use.hasContainers) && (family === 'ipv4' || ports.length > 0);
     const cluster = this.#cluster;
-    const guard = this.#guardOf(family);
+    const guard = this.#guardOf(family, listing);
     const hasCluster = cluster !== undefined && (family === 'ipv4' || cluster.hasIpv6);
-    if (!hasBridge && !hasContainers && limited.length === 0 && !guard && !hasCluster) return undefined;
+    // A published port needs the host's rules checked, even if it has no guard now.
+    const hasPublished = family === 'ipv4' && this.#published(family).length > 0;
+    if (!hasBridge && !hasContainers && !hasPublished && limited.length === 0 && !guard && !hasCluster)
+      return undefined;
     const allocs = `${interfacePrefixes.alloc}*`;
     const tunnel = `${interfacePrefixes.tunnel}*`;
     const networks = allowFrom?.filter((network) => isOfFamily(network, family)) ?? [];
@@ -341,16 +409,17 @@ export class NodeFirewall {
     };
   }
 
-  /** Without the nodes' addresses, as with Nomad's servers, a guard would lock the ingress out. */
-  #guardOf(family: IpFamily): TaskAccess['guard'] {
-    if (this.#guarded.size === 0 || this.#nodes.length === 0 || (family === 'ipv6' && !this.#hasIpv6))
-      return undefined;
-    return {
-      allowFrom: [...this.#nodes, ...(this.#options.allowFrom ?? [])].filter((each) =>
-        isOfFamily(each, family),
-      ),
-      // A task may listen on all of the node's addresses.
-      ports: [...this.#guarded.values()].flat().map((hostPort) => ({ hostAddress: '', hostPort })),
-    };
+  #guardOf(family: IpFamily, listing: FirewallListing | undefined): TaskAccess['guard'] {
+    const facts = this.guardFacts(family);
+    const lacksFamily = family === 'ipv6' && !this.#hasIpv6;
+    return portGuards(lacksFamily ? { ...facts, backends: [], dynamic: [] } : facts, listing, family);
   }
+}
+
+/** Stores an allocation's ports. Returns whether they have changed. */
+function replace(all: Map<string, readonly number[]>, allocId: string, ports: readonly number[]): boolean {
+  const isChanged = ports.join() !== (all.get(allocId) ?? []).join();
+  if (ports.length > 0) all.set(allocId, ports);
+  else all.delete(allocId);
+  return isChanged;
 }

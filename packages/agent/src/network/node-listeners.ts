@@ -9,10 +9,11 @@ import type { NetworkHost } from './network-host.ts';
 import { type HostPort, hostPorts } from './ports.ts';
 
 /** A socket on the host that accepts TCP or UDP traffic. */
-interface HostListener {
+export interface HostListener {
   /** Empty: all addresses. */
   readonly address: string;
   readonly port: number;
+  readonly protocol: string;
 }
 
 /** The kernel's socket tables, and the state of a socket that accepts traffic: LISTEN for TCP, unconnected for UDP. */
@@ -35,6 +36,7 @@ async function readTables(
       return Array.from(text.matchAll(rows), ([, address = '', port = '']) => ({
         address: addressOf(address),
         port: Number.parseInt(port, 16),
+        protocol: name.slice(0, 3),
       }));
     }),
   );
@@ -57,7 +59,7 @@ function addressOf(hex: string): string {
  */
 export function freeHostPorts(
   ports: readonly AllocatedPortMapping[],
-  listeners: readonly HostListener[],
+  listeners: readonly Omit<HostListener, 'protocol'>[],
   { publishEverywhere }: { readonly publishEverywhere: boolean },
 ): HostPort[] {
   return ports.flatMap((mapping) => {

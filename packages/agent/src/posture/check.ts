@@ -12,6 +12,7 @@ import type {
   Job,
   Namespace,
   Node,
+  OpenPorts,
   QuotaSpec,
   SentinelPolicy,
   Task,
@@ -86,6 +87,8 @@ export interface ClusterFacts {
   /** The namespaces that allow raw_exec in confined jobs, each with the command that ends this. */
   readonly rawExecGrants?: readonly Readonly<Record<'namespace' | 'withdrawal', string>>[];
   readonly rawExecExposures?: readonly RawExecExposure[];
+  /** The ports of jobs that are open to everyone. */
+  readonly openPorts?: readonly OpenPorts[];
   /** The hosts that namespaces other than `default` publish without a reservation. */
   readonly unreservedHosts?: readonly { readonly Name: string; readonly Namespace: string }[];
   readonly unfinishedLockouts?: readonly UnfinishedWork[];

@@ -258,7 +258,7 @@ async function carryOut(
     session.report('joining', host);
     const role = request.isServer ? 'server' : 'client';
     const { servers } = await patiently(session, () => cluster.members());
-    const { token, region } = await patiently(session, () => cluster.joinToken(role));
+    const { token, region } = await patiently(session, () => cluster.joinToken(role, request));
     const command = commandLine('join', `-server=${request.isServer}`, `-region=${region}`, ...flags, '-');
     output = await runDetached(
       host,

@@ -79,6 +79,7 @@ export function chooseAddress(target: Target, failures: Failures): string {
   const best = attempts.find(({ blocked }) => blocked.length === 0);
   if (best) return best.address;
 
+  const withUfw = [...failures.keys()].flatMap(({ host, facts }) => (facts.hasUfw ? host.name : []));
   throw new AppError(
     'unavailable',
     [
@@ -90,7 +91,11 @@ export function chooseAddress(target: Target, failures: Failures): string {
             'If that is their private network, name the servers in this command too, which moves them to their other addresses.',
           ]),
       'Let the firewalls of the machines and of their provider accept all traffic between the machines.',
-      'With ufw, run "ufw allow from ADDRESS" on each machine, for each of the others.',
+      ...(withUfw.length > 0
+        ? [
+            `ufw is active on ${withUfw.join(', ')}: run "ufw allow from ADDRESS" there, for each of the others.`,
+          ]
+        : []),
     ].join('\n'),
   );
 }

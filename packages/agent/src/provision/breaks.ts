@@ -18,6 +18,11 @@ const anyGroup =
   (job: Job): boolean =>
     (job.TaskGroups ?? []).some(affects);
 
+const tagsAnyService = (job: Job, tag: RegExp): boolean =>
+  [...(job.TaskGroups ?? []), ...tasksOf(job)].some(({ Services }) =>
+    Services?.some(({ Tags }) => Tags?.some((each) => tag.test(each))),
+  );
+
 const startsReplacementFirst = ({ Update, Migrate }: TaskGroup): boolean =>
   Boolean(Update?.Canary || Update?.Surge || Migrate?.Surge || Update?.Handover === 'ports');
 
@@ -45,6 +50,11 @@ const jobBreaks: readonly Break<Job>[] = [
   {
     affects: (job) => Boolean(job.ConfinedAs) && usesRawExec(job),
     text: 'Tenants will need a grant for raw_exec, which the upgrade gives these namespaces. Add it to enabled_task_drivers in their files, as ["*", "raw_exec"] if they have no list',
+  },
+  {
+    affects: (job) =>
+      Boolean(job.ConfinedAs) && job.Namespace !== 'default' && tagsAnyService(job, /^(ingress|traefik)\./),
+    text: 'Tenants will keep their host names, but need a reservation for a new one. Run "ingress reserve" for their domains',
   },
   {
     affects: (job) => runToCompletion(jobMistakes(job)).length > 0,

@@ -29,7 +29,10 @@ export interface Cluster {
   /** Resolves if the node's agent responds through the servers. */
   ping(nodeId: string): Promise<void>;
   /** Creates a token that works once. */
-  joinToken(role: 'server' | 'client'): Promise<{ readonly token: Secret; readonly region: string }>;
+  joinToken(
+    role: 'server' | 'client',
+    machine: { readonly hasIngress: boolean },
+  ): Promise<{ readonly token: Secret; readonly region: string }>;
 }
 
 /** The environment of one command. */

@@ -28,6 +28,7 @@ fact arch "$(command -v apt-get >/dev/null && dpkg --print-architecture)"
 fact systemd "$(ls -d /run/systemd/system)"
 fact free "$(df -Pk /usr /var/cache /var/lib | awk 'NR > 1 { print $4 }' | sort -n | head -n 1)"
 fact engine "$(command -v dockerd || command -v podman || ls /snap/bin/docker)"
+fact ufw "$(grep -x ENABLED=yes /etc/ufw/ufw.conf)"
 fact addresses "$(ip -o addr show up scope global | awk '!/temporary/ { print $2 "/" $4 }')"
 fact ports "$(ss -Hltn | awk '{ sub(/^.*:/, "", $4); print $4 }')"
 fact package "$(dpkg-query -W -f '\${db:Status-Status} \${Version}' serai)"
@@ -92,6 +93,8 @@ export interface HostFacts {
   readonly hasSystemd: boolean;
   readonly freeBytes: number;
   readonly hasContainerEngine: boolean;
+  /** Whether ufw is enabled. */
+  readonly hasUfw: boolean;
   /** Its IP addresses, without those of container bridges. */
   readonly addresses: readonly string[];
   readonly listeningPorts: readonly number[];
@@ -127,6 +130,7 @@ export function parseFacts(output: string): HostFacts {
     hasSystemd: fact('systemd') !== '',
     freeBytes: Number(fact('free')) * 1024,
     hasContainerEngine: fact('engine') !== '',
+    hasUfw: fact('ufw') !== '',
     addresses: fact('addresses')
       .split(' ')
       .map((each) => each.split('/'))

@@ -72,7 +72,7 @@ export interface ServerDependencies {
   /** Reports the agent's certificates. */
   readonly tlsStatus?: (signal: AbortSignal) => Promise<AgentTlsStatus>;
   /** Reports the agent's configuration for the security audit. */
-  readonly agentFacts?: (signal: AbortSignal) => Promise<AgentFacts>;
+  readonly agentFacts?: (signal: AbortSignal, withPorts?: boolean) => Promise<AgentFacts>;
   /** Reboots the agent's machine if it is still in that boot. Returns why it could not, or ''. */
   readonly rebootMachine?: (bootId: string) => Promise<string>;
   /** Throws to reject the stored state at startup, or a snapshot before it is restored. */

@@ -55,6 +55,7 @@ import { moveEndpoints } from './moves/endpoints.ts';
 import { namespaceEndpoints } from './namespaces/namespace-endpoints.ts';
 import { networkEndpoints } from './network/endpoints.ts';
 import { explainEndpoint } from './network/explain-endpoint.ts';
+import { incomingEndpoints } from './network/incoming.ts';
 import { nodePoolEndpoints } from './node-pools/node-pool-endpoints.ts';
 import { introductionEndpoints } from './nodes/node-introduction.ts';
 import { nodeOperationEndpoints } from './nodes/node-operations.ts';
@@ -149,6 +150,7 @@ export function serverEndpoints(context: ServerContext): readonly Endpoint[] {
     ...meshEndpoints(context),
     ...ingressEndpoints(context),
     ...networkEndpoints(context),
+    ...incomingEndpoints(context),
     explainEndpoint(context),
     ...imageEndpoints(context),
     ...notifyEndpoints(context),

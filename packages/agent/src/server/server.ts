@@ -6,6 +6,7 @@ import { managementAcl } from '#acl';
 import { noAuditor, noEvidence } from '#audit';
 import { type AppError, Conditions, isHostUp, Lifecycle, type Logger } from '#base';
 import { isShared } from '#engine';
+import type { ApiGate } from '#network';
 import {
   JoinLimiter,
   LocalCaller,
@@ -51,6 +52,7 @@ import { Leader } from './leader/leader.ts';
 import type { WorkerPool } from './leader/workers.ts';
 import { MeshReports } from './mesh/reports.ts';
 import { NetworkFeed } from './network/feed.ts';
+import { serverApiGate } from './network/incoming.ts';
 import { Heartbeats } from './nodes/heartbeats.ts';
 import { awaitsItsNode } from './nodes/lost-allocs.ts';
 import { introductionDefaults, signIntroductionToken } from './nodes/node-introduction.ts';
@@ -447,6 +449,7 @@ export class Server {
       {
         router: this.router,
         nodes: this.#context.nodes,
+        admits: (socket) => this.apiGate?.admits(socket) ?? true,
         clock,
         log: this.#log.child('rpc'),
         metrics,
@@ -466,6 +469,11 @@ export class Server {
   /** `host:port` of the RPC port; '' before it listens */
   get listening(): string {
     return this.#listener?.address ?? '';
+  }
+
+  /** Who may reach the API. Undefined if everybody may. */
+  get apiGate(): ApiGate | undefined {
+    return serverApiGate(this.#context);
   }
 
   #rpcAddress(): string {

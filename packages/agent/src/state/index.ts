@@ -51,6 +51,7 @@ export * from './operations/evaluation.ts';
 export * from './operations/exposure.ts';
 export * from './operations/gossip-rotation.ts';
 export * from './operations/image.ts';
+export * from './operations/incoming.ts';
 export * from './operations/ingress.ts';
 export * from './operations/job/job.ts';
 export { reconcileSummaries } from './operations/job/job-summary.ts';

@@ -21,6 +21,7 @@ import { MemoryEngine } from '#engine';
 import type { RpcCaller } from '#rpc';
 import type { Server, ServerDependencies, ServerOptions } from '#server';
 import type { StateSnapshot } from '#state';
+import { admitIngressNode, ingressNodeAttribute } from '#state';
 import { FakeNode, type FakeNodeOptions } from './fake-node.ts';
 import { memoryServer } from './memory-server.ts';
 import { mockNode } from './mock-node.ts';
@@ -117,6 +118,9 @@ export class TestCluster {
       { rpc: this.rpc, clock: this.clock },
     );
     this.nodes.push(node);
+    // As its join token would.
+    if (overrides.Attributes?.[ingressNodeAttribute])
+      await this.server.context.writes.write('admit ingress', (tx) => admitIngressNode(tx, node.id));
     await node.start();
     return node;
   }

@@ -47,6 +47,7 @@ const harmlessCommands = list(`
   join-token create, join-token delete, join-token list, login, mesh allow, mesh ca lifetime, mesh ca status,
   mesh deny, mesh explain, mesh intentions, mesh status, monitor, monitor export, namespace inspect, namespace list,
   namespace status, network configure, network explain, network status, node config, node eligibility,
+  network close, network limit-api, network open, network ports,
   node identity get, node identity renew, node intro create, node meta apply, node meta read, node pool apply,
   node pool info, node pool init, node pool jobs, node pool list, node pool nodes, node status, notify create,
   notify list, notify test, operation cancel, operation follow, operation list, operation resolve, operation status,

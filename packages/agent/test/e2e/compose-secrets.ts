@@ -68,6 +68,7 @@ export async function checkSecrets(
   env: Record<string, string>,
 ): Promise<void> {
   const namespace = env['NOMAD_NAMESPACE'];
+  await machine.ok(`ingress reserve -namespace=${namespace} guarded.test`);
   await machine.ok(`context invite -viewer=${namespace} viewer`);
   const { stdout } = await machine.serai(`acl token create -policy=serai-viewer-${namespace} -json`);
   const viewer = { env: { ...env, NOMAD_TOKEN: (JSON.parse(stdout) as { SecretID: string }).SecretID } };

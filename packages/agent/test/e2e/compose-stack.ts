@@ -67,6 +67,7 @@ machine.file('shop/compose.yaml', compose);
 machine.file('shop/Dockerfile', 'FROM serai/test:1\nCOPY app /app\n');
 machine.file('shop/motd', 'hello\n');
 const tenant = { cwd, env: await machine.tenant('a', 'shop') };
+await machine.ok('ingress reserve -namespace=a shop.test');
 
 function release(version: string, migration = 'busybox wget -qO- db/log'): ReturnType<typeof machine.serai> {
   machine.file('shop/app/index.html', version);

@@ -121,6 +121,7 @@ test("a deployer's app in the web UI", { skip: !hasBrowser && 'Chromium is missi
   const machine = await ComposeMachine.start({ isDefault: true });
   t.after(() => machine.stop());
   await machine.ok('namespace apply dev');
+  await machine.ok('ingress reserve -namespace=dev shop.test');
   const env = await accept(machine, 'dev', await machine.ok('context invite -deployer=dev dev'));
   const tenant = { cwd: join(machine.directory, 'shop'), env };
   mkdirSync(tenant.cwd);

@@ -141,7 +141,7 @@ export const IngressSettings = struct('IngressSettings', {
   TraefikEntrypoints: opt(map(str)),
   /** The operator's middlewares, routers, services and transports, by the keys that Traefik's tags have for them. */
   Definitions: opt(map(str)),
-  /** The IDs of the nodes that may serve the ingress and receive its private keys. Empty for any. */
+  /** The IDs of the nodes that may serve the ingress and receive its private keys, besides those in a server's agent. */
   Nodes: list(str),
 });
 export interface IngressSettings extends Static<typeof IngressSettings> {}

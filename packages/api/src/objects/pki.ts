@@ -81,6 +81,8 @@ export const JoinTokenStub = struct('JoinTokenStub', {
   CreatedBy: str,
   /** Only for the role `cli`. */
   Grant: opt(ContextGrant),
+  /** Whether a client that joins with it may serve the ingress, and so gets the sites' keys. */
+  Ingress: opt(bool),
   CreateIndex: uint,
   ModifyIndex: uint,
 });

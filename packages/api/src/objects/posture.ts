@@ -2,6 +2,7 @@
 // A cluster's security findings, and the facts that agents report to produce them. Not in Nomad.
 
 import { bool, duration, int, list, opt, ptr, type Static, str, struct, time } from '../schema.ts';
+import { MachinePort } from './incoming.ts';
 import { AgentTlsStatus } from './tls-status.ts';
 
 /**
@@ -57,6 +58,8 @@ export const AgentFacts = struct('AgentFacts', {
   BootID: opt(str),
   /** Why the agent can't reboot its machine, if it can't. */
   RebootObstacle: opt(str),
+  /** The ports on which its machine accepts connections. Set only on request. */
+  Ports: opt(struct('AgentPorts', { Items: list(MachinePort) })),
   /** The time on the agent's machine. */
   Now: time,
   /** The user that the agent runs as. */

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 
+import { ApiLimit, MachinePorts, OpenPortsChange } from '../objects/incoming.ts';
 import { NetworkExplanation, NetworkSettingsChange, NetworkStatus } from '../objects/network.ts';
+import { Network_LimitAPI, Network_OpenPorts, Network_Ports } from '../rpc/incoming.ts';
 import { Network_Configure, Network_Explain, Network_Status } from '../rpc/network.ts';
 import { routeGroup } from './declare.ts';
 import { forward, found } from './forward.ts';
@@ -24,6 +26,27 @@ export const networkRoutes = routeGroup('network', {
     security: { rate: 'expensive' },
     args: ({ params, query }) => ({ AllocID: params.id, Target: query.target ?? '' }),
     result: (reply) => found(reply.Explanation, 'alloc not found'),
+  }),
+  ports: forward({
+    by: Network_Ports,
+    path: '/v1/network/ports',
+    response: json(MachinePorts),
+    security: { rate: 'expensive' },
+    result: (reply) => reply.Ports,
+  }),
+  openPorts: forward({
+    by: Network_OpenPorts,
+    path: '/v1/network/ports/job/:id',
+    request: body(OpenPortsChange),
+    security: { bodyLimitBytes: policyBodyBytes },
+    args: ({ params, body }) => ({ JobID: params.id, ...body }),
+  }),
+  limitApi: forward({
+    by: Network_LimitAPI,
+    path: '/v1/network/api-limit',
+    request: body(ApiLimit),
+    security: { bodyLimitBytes: policyBodyBytes },
+    args: ({ body }) => body,
   }),
   configure: forward({
     by: Network_Configure,

@@ -41,6 +41,7 @@ export const PkiCliBody = struct('', { RequestPEM: str, Label: str, TTL: duratio
 export const JoinTokenBody = struct('', {
   Role: str,
   Grant: opt(ContextGrant),
+  Ingress: opt(bool),
   NodePool: str,
   NodeName: str,
   TTL: duration,

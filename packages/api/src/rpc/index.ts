@@ -27,6 +27,7 @@ export * from './event.ts';
 export * from './file-system.ts';
 export * from './host-volume.ts';
 export * from './image.ts';
+export * from './incoming.ts';
 export * from './ingress.ts';
 export * from './job.ts';
 export * from './join-check.ts';

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Ingress.*: what operators set and read, and what ingress nodes receive and report.
 
+import { IncomingRules } from '../objects/incoming.ts';
 import {
   IngressKeyPair,
   IngressSettings,
@@ -126,10 +127,15 @@ export const Ingress_AwaitDrained = method('Ingress.AwaitDrained', atLeader(clie
   reply: struct('IngressDrainResponse', { Drained: bool, ...queryMeta }),
   actsFor: ownNode,
 });
-/** Blocking query RPC with which a client learns the nodes' addresses, which may reach the backends of guarded routes. */
+/** Blocking query RPC with which a client learns who may reach its ports: the nodes' addresses, and the rules for others. */
 export const Ingress_GetNodeAddresses = method('Ingress.GetNodeAddresses', clientOnly('read'), {
   request: struct('IngressNodeAddressesRequest', { NodeID: str, Digest: str, ...queryOptions }),
-  reply: struct('IngressNodeAddressesResponse', { Addresses: list(str), Digest: str, ...queryMeta }),
+  reply: struct('IngressNodeAddressesResponse', {
+    Addresses: list(str),
+    Rules: opt(IncomingRules),
+    Digest: str,
+    ...queryMeta,
+  }),
   actsFor: ownNode,
 });
 /** RPC with which an ingress node gets its certificate for calling mesh services. */

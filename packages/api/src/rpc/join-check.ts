@@ -3,7 +3,7 @@
 // receives them, and need a join token without using it up. Not in Nomad.
 
 import { here, openWrites } from '../permissions/access.ts';
-import { bool, int, list, str, struct } from '../schema.ts';
+import { bool, int, list, opt, str, struct } from '../schema.ts';
 import { method, writeRequest } from './method.ts';
 
 const withToken = { TokenID: str, Secret: str, ...writeRequest } as const;
@@ -17,6 +17,8 @@ export const Join_Check = method('Join.Check', here(openWrites), {
     /** The IP address at which the caller reached this server. */
     Address: str,
     EtcdVersions: list(str),
+    /** Whether the machine is to serve the ingress. */
+    Ingress: opt(bool),
     ...withToken,
   }),
   reply: struct('JoinCheckResponse', {

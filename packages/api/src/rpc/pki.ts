@@ -116,6 +116,7 @@ export const Pki_CreateJoinToken = method('Pki.CreateJoinToken', manages, {
     /** `client`, `server`, or `cli` for a CLI context. */
     Role: str,
     Grant: opt(ContextGrant),
+    Ingress: opt(bool),
     NodePool: str,
     NodeName: str,
     TTL: duration,

@@ -4,7 +4,7 @@
 import { CredentialSummary } from '../objects/credentials.ts';
 import { AgentFacts, PostureReport } from '../objects/posture.ts';
 import { betweenServers, readsShared, toNode } from '../permissions/access.ts';
-import { list, ptr, str, struct } from '../schema.ts';
+import { bool, list, opt, ptr, str, struct } from '../schema.ts';
 import { GenericRequest, method, queryMeta } from './method.ts';
 import { NodeSpecificRequest } from './node.ts';
 
@@ -13,7 +13,11 @@ import { NodeSpecificRequest } from './node.ts';
  * call to the target client or server.
  */
 export const Posture_Agent = method('Posture.Agent', toNode(readsShared('agent:read')), {
-  request: struct('PostureAgentRequest', { ...NodeSpecificRequest.fields, ServerID: str }),
+  request: struct('PostureAgentRequest', {
+    ...NodeSpecificRequest.fields,
+    ServerID: str,
+    WithPorts: opt(bool),
+  }),
   reply: struct('PostureAgentResponse', { Facts: ptr(AgentFacts) }),
 });
 

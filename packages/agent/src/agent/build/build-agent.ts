@@ -3,6 +3,7 @@
 
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import type { MachinePort } from '@serai/api';
 import {
   type AgentFacts,
   AgentTls_Status,
@@ -18,12 +19,14 @@ import type { Authenticator, HttpServer } from '#http';
 import { Router, type RpcCaller } from '#rpc';
 import { LogFile } from '#runtime';
 import type { Server } from '#server';
+import { apiAllowFrom } from '#state';
 import { loadServerId, prepareDataDirectory } from '#storage';
 import { agentInfo } from '../agent-info.ts';
 import { ClientAuthenticator, ServerAuthenticator, withMigrationTokens } from '../auth/authenticator.ts';
 import { TaskTokenVerifier } from '../auth/task-tokens.ts';
 import { type RunningCatalog, startCatalogAgent } from '../consul/catalog-agent.ts';
 import { agentFacts } from '../diagnostics/agent-facts.ts';
+import { agentPorts } from '../diagnostics/agent-ports.ts';
 import { defaultTokenPrivileges } from '../diagnostics/default-token.ts';
 import { convertCompose, jobParser } from '../parse-job.ts';
 import { checkRecordedProtections, recordProtections } from '../protections/directory-record.ts';
@@ -149,6 +152,7 @@ export async function buildAgent(
     clock,
     log: base.hub.logger('http'),
     metrics: base.metrics,
+    admits: (socket) => (side?.server ?? client)?.apiGate?.admits(socket) ?? true,
     tls: tls.store,
   });
   late.http = http;
@@ -178,7 +182,9 @@ type OwnHandlers = Pick<ServerSideDependencies, 'tlsStatus' | 'agentFacts' | 're
 function reverseRouter(own: OwnHandlers): Router {
   return new Router()
     .handle(AgentTls_Status, async (_args, { signal }) => ({ Status: await own.tlsStatus(signal) }))
-    .handle(Posture_Agent, async (_args, { signal }) => ({ Facts: await own.agentFacts(signal) }))
+    .handle(Posture_Agent, async ({ WithPorts }, { signal }) => ({
+      Facts: await own.agentFacts(signal, WithPorts),
+    }))
     .handle(Machine_RebootAgent, async ({ BootID }) => ({ Refusal: await own.rebootMachine(BootID) }));
 }
 
@@ -224,7 +230,20 @@ function ownHandlers(
       },
       await tlsStatus(signal),
     );
-  return { tlsStatus, agentFacts: facts, rebootMachine: (bootId) => rebootOnce(rebooter, bootId) };
+  const ports = (): Promise<MachinePort[]> => {
+    const guards = late.client?.guardFacts();
+    const state = late.server?.context.store.snapshot();
+    const limit = state ? apiAllowFrom(state) : (guards?.rules?.APIAllowFrom ?? []);
+    return agentPorts(base.config.options, { guards, apiAllowFrom: limit });
+  };
+  return {
+    tlsStatus,
+    agentFacts: async (signal, withPorts) => ({
+      ...(await facts(signal)),
+      ...(withPorts && { Ports: { Items: await ports() } }),
+    }),
+    rebootMachine: (bootId) => rebootOnce(rebooter, bootId),
+  };
 }
 
 async function startCatalog(

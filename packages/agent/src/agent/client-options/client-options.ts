@@ -91,6 +91,7 @@ export function clientOptions(
 
 function networkOptions({
   client,
+  opensPublishedPorts,
   join: { client: joins },
 }: CompiledConfig): Pick<ClientOptions, 'networks' | 'clusterNetwork'> {
   const hosts = [...client.servers, ...joins.retryJoin].map((address) => splitHostPort(address)?.host ?? '');
@@ -105,6 +106,7 @@ function networkOptions({
         hairpinMode: client.bridgeNetworkHairpinMode,
       },
       allowFrom: allowListOf(client),
+      opensPorts: opensPublishedPorts,
       publishEverywhere:
         client.bindWildcardDefaultHostNetwork && Object.keys(client.hostNetwork).length === 0,
     },

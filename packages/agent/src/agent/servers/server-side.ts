@@ -76,7 +76,7 @@ export interface ServerSideDependencies {
   readonly tls: AgentTls;
   readonly diagnostics: AgentDiagnostics;
   readonly tlsStatus: (signal: AbortSignal) => Promise<AgentTlsStatus>;
-  readonly agentFacts: (signal: AbortSignal) => Promise<AgentFacts>;
+  readonly agentFacts: (signal: AbortSignal, withPorts?: boolean) => Promise<AgentFacts>;
   readonly rebootMachine: (bootId: string) => Promise<string>;
   readonly serverEvidence: ServerEvidence | undefined;
   readonly auditor: Auditor;

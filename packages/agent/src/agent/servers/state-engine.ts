@@ -47,7 +47,7 @@ export function engineOptions(config: CompiledConfig, dataDir: string): EngineOp
 
 /** Returns the options of the etcd that the agent runs itself. */
 export function managedEtcdOptions(config: CompiledConfig): Extract<EngineOptions, { kind: 'managed' }> {
-  const { advertised, bind, dev } = config;
+  const { advertised, peerBind, dev } = config;
   const { state } = config.server;
   const peer = splitHostPort(state.peerAddress === '' ? advertised.rpc : state.peerAddress);
   if (!peer) {
@@ -62,7 +62,7 @@ export function managedEtcdOptions(config: CompiledConfig): Extract<EngineOption
     binary: state.etcdBinary,
     quotaBytes: state.quotaBytes,
     peerUrl: `https://${urlHost(peer.host)}:${port}`,
-    listenUrl: `https://${urlHost(bind.rpc)}:${state.peerPort}`,
+    listenUrl: `https://${urlHost(peerBind.etcd)}:${state.peerPort}`,
     first: { kind: 'alone' },
     outlivesAgent: !dev,
   };

@@ -6,7 +6,7 @@ import { UsageError } from '#base';
 import { clusterHasIngress } from '../agent/ingress-notice.ts';
 import { defineCommand } from '../command.ts';
 import { exactArgs, jsonFlag } from '../common-flags.ts';
-import { connect } from '../connection/api.ts';
+import { type Api, connect } from '../connection/api.ts';
 import { attempting } from '../failure.ts';
 import { formatJson, formatUntil } from '../output/format.ts';
 import { formatKeyValue } from '../output/ui.ts';
@@ -38,6 +38,10 @@ the cluster's CA key, so that the joining machine cannot be misled into another 
       hint: 'pool',
       help: 'Only for machines that pass the same -node-pool to "serai join". Checked when joining; root on the machine can change its pool later.',
     },
+    ingress: {
+      kind: 'bool',
+      help: 'Let a client serve the ingress, for which it gets the private keys of all sites. A server always may.',
+    },
     ...jsonFlag,
   },
   usesApi: true,
@@ -47,6 +51,7 @@ the cluster's CA key, so that the joining machine cannot be misled into another 
     if (Role !== 'client' && Role !== 'server') throw new UsageError('-role must be client or server');
     const body = {
       Role,
+      ...(flags.bool('ingress') && { Ingress: true }),
       NodePool: flags.text('node-pool'),
       NodeName: flags.text('node-name'),
       TTL: flags.durationMs('ttl') * 1e6,
@@ -74,9 +79,7 @@ the cluster's CA key, so that the joining machine cannot be misled into another 
         ...(body.NodePool === ''
           ? []
           : [['Node Pool', `${body.NodePool} (pass -node-pool=${body.NodePool} to "serai join")`] as const]),
-        ...((await clusterHasIngress({ client }))
-          ? [['Ingress', 'in use (pass -ingress to "serai join" if the machine is to serve sites)'] as const]
-          : []),
+        ...(await ingressRows({ client }, Role === 'server' || flags.bool('ingress'))),
         ['Uses', String(stub?.UsesLeft ?? body.Uses)],
         ['Expires', formatUntil(Date.parse(stub?.Expires ?? ''), context.clock.nowMs())],
       ]),
@@ -84,6 +87,12 @@ the cluster's CA key, so that the joining machine cannot be misled into another 
     return 0;
   },
 });
+
+async function ingressRows(api: Pick<Api, 'client'>, isAdmitted: boolean): Promise<[string, string][]> {
+  if (!(await clusterHasIngress(api))) return [];
+  const commands = isAdmitted ? '"serai join"' : '"serai join-token create" and "serai join"';
+  return [['Ingress', `in use (pass -ingress to ${commands} if the machine is to serve sites)`]];
+}
 
 /** The `serai join-token list` command. */
 export const list = listCommand({
@@ -93,7 +102,7 @@ export const list = listCommand({
   empty: 'No join tokens found',
   columns: {
     ID: (token) => token.ID,
-    Role: (token) => token.Role,
+    Role: (token) => (token.Ingress ? `${token.Role}, ingress` : token.Role),
     'Uses Left': (token) => String(token.UsesLeft),
     'Node Name': (token) => token.NodeName || '*',
     'Node Pool': (token) => token.NodePool || '*',

@@ -139,3 +139,5 @@ It exits with 2 if a node is down, and so keeps its key, or if the token may not
     return incompleteExitCode;
   },
 });
+
+export { close, limitApi, open, ports } from './network-ports.ts';

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { raiseSchemaVersion } from '#state';
-import { aclCluster, FakeTerminal } from '#testing';
+import { aclCluster, FakeTerminal, until } from '#testing';
 import { dispatch } from '../run.ts';
 
 interface Input {
@@ -60,6 +60,37 @@ test('a Sentinel policy keeps its level unless a flag lowers it', async (t) => {
   assert.match(await run(`${apply} -level advisory`), /^0 .*it becomes advisory instead of hard-mandatory/s);
   assert.match(await run(apply), /^0 Successfully/);
   assert.equal(await level(), 'advisory');
+});
+
+test('outside the namespace default, a tenant publishes only the host names that are reserved for it', async (t) => {
+  const started = await aclCluster(t);
+  const { cluster } = started;
+  const run = await setUp(t, started);
+  await run('namespace apply shop');
+  await run('acl policy apply dev -', { file: 'namespace "*" { policy = "write" }' });
+  const publish = (namespace: string, host: string, policy?: string): Promise<string> => {
+    const service = `service {\nport = "http"\nprovider = "nomad"\ntags = ["ingress.host=${host}"]\n}`;
+    const task = 'task "t" {\ndriver = "exec"\nconfig { command = "true" }\n}';
+    const file = `job "${host}" {\ngroup "g" {\nnetwork {\nport "http" {}\n}\n${service}\n${task}\n}\n}`;
+    return run(`job run -detach -namespace=${namespace} -`, { file, ...(policy && { policy }) });
+  };
+  const hosts = (): string => Array.from(cluster.state.list('ingressHosts'), ({ Name }) => Name).join(' ');
+  const isAccepted = /Job registration successful/;
+
+  assert.match(await publish('shop', 'a.test', 'dev'), /^1 .*ingress reserve -namespace=shop a\.test/s);
+  assert.match(await publish('default', 'b.test', 'dev'), isAccepted);
+  assert.match(await publish('shop', 'c.test'), isAccepted);
+  await run('ingress reserve -namespace=shop a.test');
+  assert.match(await publish('shop', 'www.a.test', 'dev'), isAccepted);
+  await until(
+    () => cluster.clock.advance(60).then(() => hosts() === 'b.test c.test www.a.test'),
+    'the claims',
+  );
+  assert.match(await publish('shop', 'c.test', 'dev'), isAccepted, 'a name that the namespace has stays');
+
+  assert.match(await run('ingress release -yes a.test'), /^0 /);
+  await cluster.advance(1_000, 100);
+  assert.equal(hosts(), 'b.test c.test');
 });
 
 test("only a namespace that is older than its cluster's confinement is exempt, until an operator ends that", async (t) => {

@@ -97,7 +97,8 @@ export async function testConnections(trial: Trial): Promise<Findings | NoConnec
     };
   const [inbound, outbound, ...others] = await Promise.all([
     testInbound(trial, advertised ? Self.RPC : server, advertised ?? given),
-    testOutbound(Self, clock, serverAddress),
+    // Gossip and etcd listen on a server's new address only after it has switched, and are tested then.
+    advertised ? testOutbound(Self, clock) : [],
     // Another server may still be starting.
     ...(Others ?? []).map((ports) => testOutbound(ports, clock)),
   ]);
@@ -111,14 +112,10 @@ export async function testConnections(trial: Trial): Promise<Findings | NoConnec
   };
 }
 
-/** Returns a message for each port of a server that this machine can't connect to. `host` replaces the advertised one. */
-async function testOutbound(
-  { RPC, Gossip, Etcd }: ServerPorts,
-  clock: Clock,
-  host?: string,
-): Promise<string[]> {
+/** Returns a message for each port of a server that this machine can't connect to. */
+async function testOutbound({ RPC, Gossip, Etcd }: ServerPorts, clock: Clock): Promise<string[]> {
   const tests = Object.entries({ RPC, gossip: Gossip, etcd: Etcd }).map(async ([purpose, address]) => {
-    const to = host ?? hostOf(address);
+    const to = hostOf(address);
     const port = portOf(address);
     if (address === '' || (await tryConnect(joinHostPort(to, port), clock))) return [];
     return [

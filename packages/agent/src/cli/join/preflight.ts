@@ -32,7 +32,8 @@ export async function preflight(
   const { checkPrograms } = await import('#agent');
   const { etcdVersions, warnings } = await checkPrograms(config, context.env['DOCKER_HOST']);
   await checkHttpPort(config);
-  const calls = new JoinCalls({ token: parseJoinToken(token), region: config.region, etcdVersions }, context);
+  const joiner = { region: config.region, etcdVersions, hasIngress: config.ingress.enabled };
+  const calls = new JoinCalls({ ...joiner, token: parseJoinToken(token) }, context);
   const trial = { server, config, calls, clock, signal, testsTunnel: await canTestTunnel(config) };
   const isTyped = context.ask !== undefined;
   const warn = (text: string): void => ui.warn(text);

@@ -23,6 +23,7 @@ interface Joiner {
   readonly token: JoinToken;
   readonly region: string;
   readonly etcdVersions: string[];
+  readonly hasIngress: boolean;
 }
 
 interface Dependencies {
@@ -48,7 +49,8 @@ export class JoinCalls {
   }
 
   check(address: string, reached: string): Promise<ReplyOf<typeof Join_Check>> {
-    const args = { Address: reached, EtcdVersions: this.#joiner.etcdVersions };
+    const { etcdVersions, hasIngress } = this.#joiner;
+    const args = { Address: reached, EtcdVersions: etcdVersions, Ingress: hasIngress };
     return this.#call(routeTo(address, reached), Join_Check, args);
   }
 

@@ -34,7 +34,13 @@ function node(ingressSettings: IngressSettings | undefined) {
     ingressSettings,
     onIngressSettings: (each: () => Promise<void>) => void listeners.push(each),
   };
-  const guards = new BackendGuards({ guard: async (_, ports) => void closed.push(ports) }, source);
+  const guards = new BackendGuards(
+    {
+      guard: async (_, { backends }) => void (backends && closed.push(backends)),
+      applyGuards: async () => {},
+    },
+    source,
+  );
   const configure = async (settings: IngressSettings): Promise<void> => {
     source.ingressSettings = settings;
     for (const listener of listeners) await listener();

@@ -6,18 +6,18 @@ import { namespaceManagerOf } from '#drivers';
 import { AllocNetworks, NetworkDetector } from '#network';
 import type { Fingerprinter } from '../fingerprint/fingerprinter.ts';
 import type { ClientDependencies, ClientOptions } from '../options.ts';
-import { NodeAddresses } from './backend-guard.ts';
 import { NodeClusterNetwork, type NodeClusterNetworkDependencies } from './cluster-network.ts';
 import { clusterFingerprinter, networkFingerprinters } from './fingerprinters.ts';
 import { ChangeGate, HostChanges } from './host-changes.ts';
 import { hostCheckFingerprinter } from './host-check.ts';
+import { IncomingFeed } from './incoming-feed.ts';
 
 /** A client's allocation networking, and the fingerprinters that advertise it. */
 export interface ClientNetworks {
   /** Undefined if all tasks use the host network. */
   readonly networks: AllocNetworks | undefined;
   readonly cluster?: NodeClusterNetwork;
-  readonly nodeAddresses?: NodeAddresses;
+  readonly incoming?: IncomingFeed;
   readonly fingerprinters: readonly Fingerprinter[];
 }
 
@@ -47,15 +47,19 @@ export function buildNetworks(
     isServer,
     networks: () => networks,
   });
-  const nodeAddresses = new NodeAddresses(clientOptions.region, { ...dependencies, ...client });
+  const incoming = new IncomingFeed(clientOptions.region, {
+    ...dependencies,
+    ...client,
+    apply: (view) => networks.firewall.setIncoming(view),
+  });
   const networks: AllocNetworks = new AllocNetworks(
     { stateDir, ...options },
-    { machine, random, log, makerOf, dockerGateway, cluster, nodeAddresses },
+    { machine, random, log, makerOf, dockerGateway, cluster },
   );
   return {
     networks,
     cluster,
-    nodeAddresses,
+    incoming,
     fingerprinters: [
       ...networkFingerprinters(new NetworkDetector(options, machine), { log }),
       clusterFingerprinter({ machine, isServer, conditions: () => cluster.conditions() }),

@@ -148,7 +148,7 @@ export const composeKeys: readonly ComposeKeyRule[] = [
   honored(service('dns dns_search dns_opt'), 'The first two servers resolve all names but those of services'),
   honored(
     service('ports.[].{target,published,host_ip,protocol}'),
-    'Ports of the node, which [bypass ufw](../guides/bridge-networks.md#limit-who-reaches-published-ports). One without a host port gets a dynamic one. An address other than `127.0.0.1` needs a `host_network`. A single instance returns to its node in later releases, if that can run it',
+    'Ports of the node, which [obey its firewall](../guides/bridge-networks.md#limit-who-reaches-published-ports). One without a host port gets a dynamic one, which only private networks and other nodes reach. An address other than `127.0.0.1` needs a `host_network`. A single instance returns to its node in later releases, if that can run it',
   ),
   honored(
     service('profiles'),

@@ -69,7 +69,7 @@ export function hostSettingNotes(
     (settings.firewall === undefined || blockingRules(settings.firewall).length > 0)
   )
     notes.push(
-      "firewall rules in DOCKER-USER do not protect published ports: set published_ports_allow_from in the node's client block",
+      "firewall rules in DOCKER-USER do not protect published ports: use the host's firewall, such as ufw, or published_ports_allow_from",
     );
 
   const withoutProxy = groups

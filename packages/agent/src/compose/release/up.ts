@@ -185,13 +185,14 @@ async function haveAllowLists(session: ComposeSession): Promise<boolean> {
   return ready.length > 0;
 }
 
-/** Returns where a running project is reached: its URLs at the ingress, and its published ports. */
+/** Returns where a running project is reached: its URLs at the ingress, its published ports, and which of those are closed. */
 export async function composeAddresses({ client }: ComposeSession, id: string): Promise<string[]> {
   const { URLs, Services } = await client.value(routes.project.get, { params: { id } });
   const ports = Services?.flatMap(
     ({ Name, Addresses }) => Addresses?.map((each) => `${each} (${Name})`) ?? [],
   );
-  return [...(URLs ?? []), ...(ports ?? [])];
+  const closed = Services?.flatMap(({ ClosedPorts }) => ClosedPorts ?? []);
+  return [...(URLs ?? []), ...(ports ?? []), ...(closed ?? [])];
 }
 
 /** Drops the note about local certificates from a release's findings if the ingress is known to use an ACME CA. */

@@ -5,6 +5,7 @@ import { joinHostPort, splitHostPort } from '#base';
 import { isLoopback, isUnspecified } from '../address/ip.ts';
 import type { NetworkInfo } from '../address/network.ts';
 import { chooseOwnAddress } from '../address/own-address.ts';
+import { arrivalAddress } from '../address/peer-listener.ts';
 import { expandAddressTemplate, TemplateError } from '../address/template.ts';
 import type { AgentSettings } from '../schema/agent.ts';
 import type { ConfigProblems } from './problems.ts';
@@ -45,6 +46,31 @@ export function agentAddresses(context: Context): {
     host === '0.0.0.0' && advertised[name].startsWith('[') ? '::' : host;
   const http = [...new Set(given.http.map((host) => widened('http', host)))];
   return { bind: { http, rpc: widened('rpc', given.rpc), serf: widened('serf', given.serf) }, advertised };
+}
+
+/** The local addresses on which gossip and etcd listen. */
+export interface PeerAddresses {
+  readonly gossip: string;
+  readonly etcd: string;
+}
+
+/**
+ * Narrows the ports that only other servers need to the address that they reach, unless the configuration names one.
+ * With `tls.auto`, `bind_addr` is what "serai up" wrote for the API.
+ */
+export function peerAddresses(
+  { bind, advertised }: ReturnType<typeof agentAddresses>,
+  { settings, network, problems }: Context,
+): PeerAddresses {
+  const narrowed = (name: 'rpc' | 'serf', target: string): string => {
+    const isNamed = settings.addresses[name] !== '' || (problems.isSet('bind_addr') && !settings.tls.auto);
+    if (isNamed || !isUnspecified(bind[name])) return bind[name];
+    return arrivalAddress(splitHostPort(target)?.host ?? '', network) ?? bind[name];
+  };
+  return {
+    gossip: narrowed('serf', advertised.serf),
+    etcd: narrowed('rpc', settings.server.state.peerAddress || advertised.rpc),
+  };
 }
 
 /** Resolves the agent's bind addresses from `bind_addr` and the `addresses` block. */

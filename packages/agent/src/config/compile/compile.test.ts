@@ -43,6 +43,27 @@ function good(text: string, flags: AgentFlags = base, info = network): NonNullab
   return config;
 }
 
+test('gossip and etcd listen where their peers arrive, unless the configuration names an address', () => {
+  const listeners = (text: string): string => Object.values(good(text).peerBind).join(' ');
+  const advertise = (host: string): string => `advertise { rpc = "${host}"\nserf = "${host}" }\n`;
+  assert.equal(listeners(''), '10.0.0.5 10.0.0.5');
+  assert.equal(listeners('bind_addr = "0.0.0.0"\ntls { auto = true }'), '10.0.0.5 10.0.0.5');
+  assert.equal(listeners(advertise('203.0.114.9')), '203.0.114.9 203.0.114.9');
+  assert.equal(listeners(advertise('198.41.0.4')), '10.0.0.5 10.0.0.5', 'behind NAT');
+  assert.equal(listeners(advertise('100.64.0.7')), '0.0.0.0 0.0.0.0', "a VPN's interface may come later");
+  assert.equal(listeners('bind_addr = "0.0.0.0"'), '0.0.0.0 0.0.0.0');
+  assert.equal(listeners('addresses { serf = "0.0.0.0" }'), '0.0.0.0 10.0.0.5');
+});
+
+test('only an allow list that is written out opens all published ports', () => {
+  const opens = (list: string): boolean =>
+    good(`client { published_ports_allow_from = ${list} }`).opensPublishedPorts;
+  assert.deepEqual(
+    [good('').opensPublishedPorts, opens('["0.0.0.0/0", "::/0"]'), opens('[]')],
+    [false, true, false],
+  );
+});
+
 test('the defaults match the reference', () => {
   const config = good('');
   assert.equal(config.region, 'global');

@@ -7,11 +7,14 @@ import { overlappingAddress } from '../address/bridge-subnet.ts';
 import type { NetworkInfo } from '../address/network.ts';
 import type { RawConfig } from '../load/load.ts';
 import { type AgentSettings, agentShape } from '../schema/agent.ts';
+import { allowListOf } from '../schema/client.ts';
 import {
   type AdvertiseAddresses,
   agentAddresses,
   type BindAddresses,
   expandAddressSetting,
+  type PeerAddresses,
+  peerAddresses,
 } from './addresses.ts';
 import { checks } from './checks.ts';
 import { clientJoin, type JoinConfig, serverJoin } from './join.ts';
@@ -32,6 +35,10 @@ export interface CompiledConfig extends AgentSettings {
   readonly name: string;
   /** Where to listen: addresses of this machine, templates expanded. */
   readonly bind: BindAddresses;
+  /** Where gossip and etcd listen. */
+  readonly peerBind: PeerAddresses;
+  /** Whether `client.published_ports_allow_from` is set to all networks, which opens the ports that are closed by default. */
+  readonly opensPublishedPorts: boolean;
   /** The addresses advertised to other agents, as `host:port`. */
   readonly advertised: AdvertiseAddresses;
   /** Servers to join, old and new keys together. */
@@ -152,6 +159,9 @@ function build(raw: RawConfig, context: Context): CompiledConfig {
     hasMaxKillTimeout: problems.isSet('client.max_kill_timeout'),
     bind,
     advertised,
+    peerBind: peerAddresses({ bind, advertised }, addresses),
+    opensPublishedPorts:
+      addresses.problems.isSet('client.published_ports_allow_from') && !allowListOf(settings.client),
     join: { server: serverJoin(settings, problems), client: clientJoin(settings, problems) },
     gossipKey,
     // With the catalog enabled, CONSUL_HTTP_TOKEN and similar variables are meant for commands to this agent.

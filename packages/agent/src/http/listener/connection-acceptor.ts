@@ -15,6 +15,7 @@ export interface ConnectionAcceptorOptions {
   readonly browsers: boolean;
   readonly store: TlsStore | undefined;
   readonly connections: Connections;
+  readonly admits?: ((socket: Socket) => boolean) | undefined;
   readonly clock: Clock;
   readonly log: Logger;
   /** Starts reading requests from a socket. */
@@ -71,14 +72,15 @@ export class ConnectionAcceptor {
     return this.#peers.get(socket);
   }
 
-  /** Whether a connection's client certificate was revoked after the handshake. Its further requests must be dropped. */
+  /** Whether a connection's certificate or address has lost its access since the handshake. Its further requests must be dropped. */
   isRevoked(socket: Socket): boolean {
-    return this.#revoked.has(socket);
+    return this.#revoked.has(socket) || this.#parts.admits?.(socket) === false;
   }
 
   /** Never rejects: a connection that can't be served is closed. */
   async accept(raw: Socket): Promise<void> {
-    const { connections, store, log } = this.#parts;
+    const { connections, store, log, admits } = this.#parts;
+    if (admits?.(raw) === false) return void raw.resetAndDestroy();
     if (!connections.admit(raw)) return;
     try {
       if (store?.http) await this.#acceptTls(raw);

@@ -185,6 +185,7 @@ export class HttpServer implements Startable {
     const acceptor = new ConnectionAcceptor({
       handshakeTimeoutMs: this.#options.handshakeTimeoutMs,
       browsers,
+      admits: tasks ? undefined : this.#dependencies.admits,
       store: tasks ? undefined : this.#dependencies.tls,
       connections,
       clock: this.#dependencies.clock,

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // When the ingress's certificates are issued, renewed and retried. Pure. The limits stay below those of Let's Encrypt:
 // per account, 300 orders in 3 hours, and per name, 5 failed validations in an hour and about one a day in the long run.
+// Its limit for each registered domain is left to its `Retry-After`, since only the Public Suffix List defines those.
 
 import { backoffMs, hourMs, minuteMs } from '#base';
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Host names of the ingress, and which namespace may use one.
 
-import type { IngressSettings } from '@serai/api';
+import type { IngressSettings, Job } from '@serai/api';
 
 /** The name on the certificate that the ingress presents for unknown hosts. No job can use it. */
 export const fallbackIngressHost = 'ingress.invalid';
@@ -44,15 +44,28 @@ function reservationOfHost(
   return undefined;
 }
 
+/** Whether a job may take only reserved host names: a tenant submitted it, outside the namespace `default`. */
+export const needsHostReservation = ({
+  ConfinedAs,
+  Namespace,
+}: Pick<Job, 'ConfinedAs' | 'Namespace'>): boolean => Boolean(ConfinedAs) && Namespace !== 'default';
+
+/** Who wants to publish a host. */
+interface HostRequest {
+  readonly namespace: string;
+  /** The namespace that has the host now. */
+  readonly holder: string | undefined;
+  /** Whether the job may take a further host only if it is reserved. It keeps those that its namespace has. */
+  readonly needsReservation?: boolean;
+  readonly settings: IngressSettings;
+}
+
 /**
  * Returns why a namespace may not publish a host through the ingress, or undefined if it may. The message doesn't name
- * other namespaces. @param holder the namespace that has the host now
+ * other namespaces.
  */
-export function ingressHostProblem(
-  host: string,
-  of: { readonly namespace: string; readonly holder: string | undefined; readonly settings: IngressSettings },
-): string | undefined {
-  const { namespace, holder, settings } = of;
+export function ingressHostProblem(host: string, request: HostRequest): string | undefined {
+  const { namespace, holder, needsReservation, settings } = request;
   if (host === settings.UIHost) return `${host} is the address of the web UI: use another name`;
   const reserved = reservationOfHost(host, settings);
   if (reserved?.namespace === namespace) return undefined;
@@ -61,7 +74,8 @@ export function ingressHostProblem(
   // A wildcard would take the names of other namespaces, and a port could be one that the host needs.
   const isEntrypoint =
     settings.TraefikTags && Object.values(settings.TraefikEntrypoints ?? {}).includes(host);
-  if (host.startsWith('*.') || (host.startsWith('tcp:') && !isEntrypoint) || settings.RequireReservation)
+  const isExclusive = host.startsWith('*.') || (host.startsWith('tcp:') && !isEntrypoint);
+  if (isExclusive || settings.RequireReservation || (needsReservation && holder === undefined))
     return `${host} is not reserved for namespace "${namespace}": ${fix}`;
   if (holder === undefined || holder === namespace) return undefined;
   return `${host} belongs to another namespace until its job there is purged: use another name, or ${fix}`;

@@ -27,8 +27,8 @@ export interface FirewallPolicy {
 /** What the node's firewall needs: a way to run host commands, and the current policy. */
 export interface FirewallDependencies {
   readonly run: RunHostCommand;
-  /** Returns the policy of each address family. */
-  readonly policies: () => Promise<readonly FirewallPolicy[]>;
+  /** Returns the policy of each address family. Which families need rules does not depend on the host's rules. */
+  readonly policies: (listing?: FirewallListing) => Promise<readonly FirewallPolicy[]>;
 }
 
 const needsRules = ({ traffic, access }: FirewallPolicy): boolean => Boolean(traffic ?? access);
@@ -100,11 +100,14 @@ export class Firewall {
   }
 
   async #reconcile({ isForced }: { readonly isForced: boolean }): Promise<boolean> {
-    const all = await this.#deps.policies();
-    const policies = all.filter((policy) => needsRules(policy) || this.#applied.has(policy.family));
-    if (policies.length === 0) return false;
-    const listing = await listFirewall(this.#deps.run);
+    const isInUse = (policy: FirewallPolicy): boolean =>
+      needsRules(policy) || this.#applied.has(policy.family);
+    const families = (await this.#deps.policies()).filter(isInUse).map(({ family }) => family);
+    if (families.length === 0) return false;
+    const listing = await listFirewall(this.#deps.run, { withIpv6: families.includes('ipv6') });
     this.#listing = listing;
+    // A family that has come into use meanwhile was not listed. The sync that this has queued applies it.
+    const policies = (await this.#deps.policies(listing)).filter(({ family }) => families.includes(family));
     let wasDamaged = false;
     for (const policy of policies) wasDamaged = (await this.#apply(policy, listing, isForced)) || wasDamaged;
     try {
@@ -122,8 +125,7 @@ export class Firewall {
     const { family, traffic, access } = policy;
     const owner = this.#owner;
     const name = family === 'ipv4' ? 'iptables' : 'ip6tables';
-    const current =
-      family === 'ipv4' ? listing.iptables : await ifThere(mustRun(run, { file: `${name}-save` }));
+    const current = family === 'ipv4' ? listing.iptables : listing.ip6tables;
     const isIntact =
       current === undefined
         ? this.#isTableIntact(policy, listing)
@@ -184,14 +186,15 @@ export class Firewall {
 }
 
 /** Lists the host's firewall rules. It needs root. @throws AppError if iptables can't list them */
-export async function listFirewall(run: RunHostCommand): Promise<FirewallListing> {
+export async function listFirewall(run: RunHostCommand, { withIpv6 = false } = {}): Promise<FirewallListing> {
   const args = ['--handle', '--stateless', '--terse', 'list', 'ruleset'];
-  const [iptables, nft] = await Promise.all([
+  const [iptables, ip6tables, nft] = await Promise.all([
     ifThere(mustRun(run, { file: 'iptables-save' })),
+    withIpv6 ? ifThere(mustRun(run, { file: 'ip6tables-save' })) : undefined,
     // It fails on a kernel without nftables, which then has no such rules.
     mustRun(run, { file: 'nft', args }).catch(() => undefined),
   ]);
-  return { iptables, nft };
+  return { iptables, ip6tables, nft };
 }
 
 /** Returns undefined if the command is not installed. */

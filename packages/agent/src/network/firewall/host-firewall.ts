@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Describes the host's own firewall from its IPv4 rules: which program manages it, and which ports it blocks. Pure.
 
+import type { IpFamily } from './bridge-traffic.ts';
 import {
   deniesByDefault,
   type HostChain,
@@ -18,6 +19,8 @@ import {
 export interface FirewallListing {
   /** The output of `iptables-save`. */
   readonly iptables: string | undefined;
+  /** The output of `ip6tables-save`, where it is needed. */
+  readonly ip6tables?: string | undefined;
   /** The output of `nft list ruleset`. */
   readonly nft: string | undefined;
 }
@@ -36,8 +39,6 @@ export interface HostFirewall {
   /** The chain that decides, such as `inet filter input`. */
   readonly chain: string;
   readonly blocks: (port: IncomingPort) => boolean;
-  /** Whether it blocks a port by a rule that names it, rather than by default. */
-  readonly blocksByRule: (port: IncomingPort) => boolean;
 }
 
 /** What the host's firewalls do to connections from other machines. */
@@ -53,19 +54,23 @@ export interface HostFiltering {
 /** A port that no firewall has a rule for, so that the result is its default. */
 const anyPort: IncomingPort = { port: -1, protocol: 'tcp', isPublic: true };
 
+/** Returns the chains of the host's firewalls for one address family. */
+export function filterChains({ iptables, ip6tables, nft }: FirewallListing, family: IpFamily): HostChain[] {
+  const [saved, other] = family === 'ipv4' ? [iptables, 'ip6 '] : [ip6tables, 'ip '];
+  const chains = [...iptablesChains(linesOf(saved ?? '', 'filter')), ...nftChains(nft ?? '')];
+  return chains.filter(({ table }) => !table.startsWith(other));
+}
+
 /** Finds the firewalls that filter incoming connections. */
-export function hostFiltering({ iptables, nft }: FirewallListing): HostFiltering {
-  const hasIptables = iptables !== undefined;
-  const chains = [...iptablesChains(linesOf(iptables ?? '', 'filter')), ...nftChains(nft ?? '')].filter(
-    ({ table }) => !table.startsWith('ip6 '),
-  );
+export function hostFiltering(listing: FirewallListing): HostFiltering {
+  const hasIptables = listing.iptables !== undefined;
+  const chains = filterChains(listing, 'ipv4');
   const all = chains.flatMap((chain): HostFirewall[] => {
-    const kind = chain.hook === 'input' && kindOf(chain, hasIptables);
+    const kind = chain.hook === 'input' && firewallKindOf(chain, hasIptables);
     const blocks = (port: IncomingPort): boolean =>
       (verdictOf(chains, chain, { port, needsPortRule: false, depth: 0 }) ??
         (chain.hasDropPolicy ? 'deny' : 'accept')) === 'deny';
-    const blocksByRule = (port: IncomingPort): boolean => blocks(port) && hasDenial(chains, chain, port);
-    return kind ? [{ kind, chain: fullName(chain), blocks, blocksByRule }] : [];
+    return kind ? [{ kind, chain: fullName(chain), blocks }] : [];
   });
   const forward = chains.find(
     (chain) =>
@@ -80,8 +85,9 @@ export function hostFiltering({ iptables, nft }: FirewallListing): HostFiltering
 
 const fullName = ({ table, name }: HostChain): string => `${table} ${name}`.trim();
 
-function kindOf(chain: HostChain, hasIptables: boolean): HostFirewall['kind'] | undefined {
-  if (chain.table === '') return chain.rules.some(({ jump }) => jump.startsWith('ufw-')) ? 'ufw' : 'iptables';
+/** Returns the program that manages a chain on the input hook, or undefined if it is not the operator's. */
+export function firewallKindOf(chain: HostChain, hasIptables: boolean): HostFirewall['kind'] | undefined {
+  if (chain.table === '') return chain.rules.some(({ jump }) => /^ufw6?-/.test(jump)) ? 'ufw' : 'iptables';
   if (chain.table.endsWith(' firewalld')) return 'firewalld';
   return isOperatorChain(chain, hasIptables) ? 'nftables' : undefined;
 }
@@ -89,24 +95,6 @@ function kindOf(chain: HostChain, hasIptables: boolean): HostFirewall['kind'] | 
 function mayAcceptPublished(rule: HostRule): boolean {
   if (isAdmission(rule) || (rule.verdict !== 'accept' && rule.jump === '')) return false;
   return rule.scope !== 'special' || /\b(dnat|oif|oifname|daddr)\b/.test(rule.text);
-}
-
-/** Whether a chain, or one that it jumps to, has a rule of the operator that denies this port by its number. */
-function hasDenial(
-  chains: readonly HostChain[],
-  start: HostChain,
-  { port, protocol }: IncomingPort,
-): boolean {
-  const reached = new Set([start]);
-  for (const chain of reached)
-    for (const rule of chain.rules) {
-      if (isAdmission(rule) || rule.scope === 'special' || ![protocol, ''].includes(rule.protocol)) continue;
-      if (rule.verdict === 'deny' && rule.ports?.some(([from, to]) => from <= port && port <= to))
-        return true;
-      const target = jumpTarget(chains, chain, rule);
-      if (target) reached.add(target);
-    }
-  return false;
 }
 
 interface Lookup {

@@ -16,6 +16,9 @@ export interface HostRule {
   readonly ports: readonly (readonly [number, number])[] | undefined;
   /** Which new connections to those ports it matches: all, those of some networks or interfaces, or special ones. */
   readonly scope: 'all' | 'networks' | 'special';
+  /** The source networks and the interfaces that it names, as they are written. Undefined for any. */
+  readonly networks: readonly string[] | undefined;
+  readonly interfaces: readonly string[] | undefined;
 }
 
 /** One chain of the host's firewall. */
@@ -79,6 +82,8 @@ function iptablesRule(text: string): HostRule {
     protocol: protocolMatch.exec(matches)?.[1] ?? '',
     ports: rangesOf(portMatch.exec(matches)?.[1]),
     scope: scopeOf(rest, / -[si] \S+/g),
+    networks: valuesOf(/ -s (\S+)/.exec(rest)?.[1]),
+    interfaces: valuesOf(/ -i (\S+)/.exec(rest)?.[1]?.replace('+', '*')),
   };
 }
 
@@ -131,6 +136,8 @@ function nftRule(text: string, handle: string): HostRule {
     protocol: / (tcp|udp)(?= dport|$)/.exec(matches)?.[1] ?? '',
     ports: rangesOf(isSet ? '0-65535' : ports),
     scope: isSet ? 'special' : scopeOf(rest, / (ip6? saddr|iif|iifname) (\{[^}]*\}|[^!\s]\S*)/g),
+    networks: valuesOf(/ ip6? saddr (\{[^}]*\}|\S+)/.exec(rest)?.[1]),
+    interfaces: valuesOf(/ iif(?:name)? (\{[^}]*\}|\S+)/.exec(rest)?.[1]),
   };
 }
 
@@ -139,6 +146,9 @@ function scopeOf(conditions: string, source: RegExp): HostRule['scope'] {
   const isLocal = /\b(lo|docker0|127\.0\.0\.\d+)\b/.test(conditions);
   return !isLocal && conditions.replace(source, '') === '' ? 'networks' : 'special';
 }
+
+/** Splits one value, or an nftables set such as `{ "eth0", "eth1" }`. */
+const valuesOf = (text: string | undefined): string[] | undefined => text?.match(/[^\s{},"]+/g) ?? undefined;
 
 function rangesOf(list: string | undefined): HostRule['ports'] {
   if (list === undefined) return undefined;

@@ -4,7 +4,7 @@
 
 import { adminChain, type BridgeTraffic, protocolsOf } from './bridge-traffic.ts';
 import { areBeforeDefault, firstDefaultRule, iptablesChains, linesOf } from './host-rules.ts';
-import type { NodePort, TaskAccess } from './task-access.ts';
+import { type FilteredPort, type NodePort, privateSources, type TaskAccess } from './task-access.ts';
 
 /** In the order in which they are committed, so that the allow list is in place before a port is published. */
 const tableNames = ['mangle', 'filter', 'nat'] as const;
@@ -116,14 +116,16 @@ function chainNames(owner: string) {
     published: `SERAI-PUBLISHED-${owner}`,
     guarded: `SERAI-GUARDED-${owner}`,
     nodes: `SERAI-NODES-${owner}`,
+    privateNodes: `SERAI-PRIVATE-${owner}`,
+    filtered: `SERAI-FILTERED-${owner}`,
     routed: `SERAI-ROUTED-${owner}`,
     sources: `SERAI-SOURCES-${owner}`,
   };
 }
 
-function portMatches({ hostAddress, hostPort }: NodePort): string[] {
+function portMatches({ hostAddress, hostPort }: NodePort, protocol?: string): string[] {
   const at = hostAddress === '' ? '-m addrtype --dst-type LOCAL' : `-d ${hostAddress}`;
-  return protocolsOf().map((p) => `${at} -p ${p} --dport ${hostPort}`);
+  return protocolsOf(protocol).map((p) => `${at} -p ${p} --dport ${hostPort}`);
 }
 
 function admissionTable(owner: string, { interfaces, resolvers, ports, cluster }: TaskAccess): Table {
@@ -182,7 +184,7 @@ function limitTable(owner: string, { interfaces, engineInterfaces, limit }: Task
   const direct = '-m conntrack --ctstate NEW -m conntrack ! --ctstate DNAT';
   const chains = new Map([
     [sources, [...allowed.map((match) => `${match} -j RETURN`), '-j DROP']],
-    [published, limit.ports.flatMap(portMatches).map((match) => `${match} -j ${sources}`)],
+    [published, limit.ports.flatMap((port) => portMatches(port)).map((match) => `${match} -j ${sources}`)],
     [routed, engineInterfaces.map((name) => `-o ${name} ${direct} -j ${sources}`)],
   ]);
   const jumps: Jump[] = [
@@ -192,21 +194,45 @@ function limitTable(owner: string, { interfaces, engineInterfaces, limit }: Task
   return [{ name: 'mangle', chains, jumps }];
 }
 
-function guardTable(owner: string, { interfaces, guard }: TaskAccess): Table[] {
+function guardTable(owner: string, { family, interfaces, guard }: TaskAccess): Table[] {
   if (!guard) return [];
-  const { guarded, nodes } = chainNames(owner);
-  const allowed = [
-    '-m conntrack --ctstate RELATED,ESTABLISHED',
+  const { guarded, nodes, privateNodes, filtered } = chainNames(owner);
+  const spare = (matches: readonly string[]): string[] => matches.map((match) => `${match} -j RETURN`);
+  const send = (ports: readonly NodePort[], chain: string): string[] =>
+    ports.flatMap((port) => portMatches(port)).map((match) => `${match} -j ${chain}`);
+  const allowed = spare([
     ...['lo', ...interfaces].map((name) => `-i ${iptablesName(name)}`),
     ...guard.allowFrom.map((network) => `-s ${network}`),
-  ];
+  ]);
   const chains = new Map([
-    [nodes, [...allowed.map((match) => `${match} -j RETURN`), '-j DROP']],
-    [guarded, guard.ports.flatMap(portMatches).map((match) => `${match} -j ${nodes}`)],
+    [nodes, [...allowed, '-j DROP']],
+    [privateNodes, [...spare(privateSources[family].map((network) => `-s ${network}`)), `-j ${nodes}`]],
+    [filtered, guard.filteredPorts.flatMap((port) => filterRules(port, nodes))],
+    [
+      guarded,
+      [
+        ...spare(['-m conntrack --ctstate RELATED,ESTABLISHED']),
+        ...send(guard.ports, nodes),
+        ...send(guard.dynamicPorts, privateNodes),
+        `-j ${filtered}`,
+      ],
+    ],
   ]);
   return [
     { name: 'mangle', chains, jumps: [{ from: 'PREROUTING', place: 'first', match: '', to: guarded }] },
   ];
+}
+
+/** A source that the host's firewall denies still gets through if it is one of the cluster's nodes. */
+function filterRules(port: FilteredPort, nodesChain: string): string[] {
+  return port.rules.map(({ network, interfaceName, isAccepted }) =>
+    [
+      ...(network ? [`-s ${network}`] : []),
+      ...(interfaceName ? [`-i ${iptablesName(interfaceName)}`] : []),
+      ...portMatches(port, port.protocol),
+      isAccepted ? '-j RETURN' : `-g ${nodesChain}`,
+    ].join(' '),
+  );
 }
 
 function filterTable({ family, owner, bridge, subnet, open }: BridgeTraffic): Table {

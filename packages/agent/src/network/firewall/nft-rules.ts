@@ -3,7 +3,7 @@
 
 import { type NftChain, type NftTable, nftChain } from '../nft-table.ts';
 import { type BridgeTraffic, type IpFamily, protocolsOf } from './bridge-traffic.ts';
-import type { NodePort, TaskAccess } from './task-access.ts';
+import { type FilteredPort, type NodePort, privateSources, type TaskAccess } from './task-access.ts';
 
 const keywordOf = (family: IpFamily): string => (family === 'ipv4' ? 'ip' : 'ip6');
 
@@ -33,9 +33,13 @@ export function interfaceMatches(names: readonly string[]): string[] {
 }
 
 /** Returns the nftables match for TCP and UDP packets to a port of the node. */
-export function nftPortMatch(family: IpFamily, { hostAddress, hostPort }: NodePort): string {
+export function nftPortMatch(
+  family: IpFamily,
+  { hostAddress, hostPort }: NodePort,
+  protocol = '{ tcp, udp }',
+): string {
   const at = hostAddress === '' ? 'fib daddr type local' : `${keywordOf(family)} daddr ${hostAddress}`;
-  return `${at} meta l4proto { tcp, udp } th dport ${hostPort}`;
+  return `${at} meta l4proto ${protocol} th dport ${hostPort}`;
 }
 
 /** The allow list applies before any address translation, so it doesn't matter which program publishes a port. */
@@ -62,19 +66,34 @@ function limitChains({ family, interfaces, engineInterfaces, limit }: TaskAccess
 
 function guardChains({ family, interfaces, guard }: TaskAccess): NftChain[] {
   if (!guard) return [];
+  const ip = keywordOf(family);
   return [
     nftChain('nodes', '', [
-      'ct state established,related return',
       ...interfaceMatches(['lo', ...interfaces]).map((match) => `iifname ${match} return`),
-      ...guard.allowFrom.map((network) => `${keywordOf(family)} saddr ${network} return`),
+      ...guard.allowFrom.map((network) => `${ip} saddr ${network} return`),
       'drop',
     ]),
-    nftChain(
-      'guarded',
-      'filter hook prerouting priority -150',
-      guard.ports.map((port) => `${nftPortMatch(family, port)} jump nodes`),
-    ),
+    nftChain('guarded', 'filter hook prerouting priority -150', [
+      'ct state established,related return',
+      ...guard.ports.map((port) => `${nftPortMatch(family, port)} jump nodes`),
+      ...guard.dynamicPorts.map(
+        (port) => `${nftPortMatch(family, port)} ${ip} saddr != ${nftSet(privateSources[family])} jump nodes`,
+      ),
+      ...guard.filteredPorts.flatMap((port) => filterRules(port, family)),
+    ]),
   ];
+}
+
+/** A source that the host's firewall denies still gets through if it is one of the cluster's nodes. */
+function filterRules(port: FilteredPort, family: IpFamily): string[] {
+  return port.rules.map(({ network, interfaceName, isAccepted }) =>
+    [
+      ...(network ? [`${keywordOf(family)} saddr ${network}`] : []),
+      ...(interfaceName ? [`iifname "${interfaceName}"`] : []),
+      nftPortMatch(family, port, port.protocol),
+      isAccepted ? 'return' : 'goto nodes',
+    ].join(' '),
+  );
 }
 
 function bridgeChains(traffic: BridgeTraffic): NftChain[] {

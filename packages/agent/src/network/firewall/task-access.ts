@@ -2,12 +2,14 @@
 // The firewall policy for the node's own addresses, for one address family:
 //
 //   from tasks            the DNS proxy and the ports of allocations, in spite of a host firewall that denies by default
-//   from other machines   published ports, from the networks of the allow list only;
-//                         the backends of guarded ingress routes, from those and from the cluster's nodes only
+//   from other machines   published ports, from the networks of the allow list only, or else as the host's firewall decides;
+//                         the backends of guarded ingress routes, from the allow list and the cluster's nodes only;
+//                         dynamic ports, from those and from private networks only
 //
 // The operator's explicit rules come before the admission of tasks, so they can still deny a port.
 
 import type { IpFamily } from './bridge-traffic.ts';
+import type { PortVerdict } from './port-verdict.ts';
 
 /** A port of an allocation on one of the node's addresses, for both TCP and UDP. */
 export interface NodePort {
@@ -15,6 +17,17 @@ export interface NodePort {
   readonly hostAddress: string;
   readonly hostPort: number;
 }
+
+/** A published port, with what the host's firewall would do to its connections if they were not forwarded. */
+export interface FilteredPort extends NodePort, PortVerdict {
+  readonly protocol: string;
+}
+
+/** The private and link-local networks, and the range of carrier-grade NAT that VPNs such as Tailscale use. */
+export const privateSources: Readonly<Record<IpFamily, readonly string[]>> = {
+  ipv4: ['10.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16', '100.64.0.0/10', '169.254.0.0/16'],
+  ipv6: ['fc00::/7', 'fe80::/10'],
+};
 
 /** The cluster network's range, and the UDP port of its tunnel, or 0 on a node without peers. */
 export interface ClusterUse {
@@ -39,8 +52,16 @@ export interface TaskAccess {
   readonly cluster?: ClusterUse & { readonly interfaces: readonly string[] };
   /** The allow list, and the published ports that it protects. Absent if everybody may reach them. */
   readonly limit?: { readonly allowFrom: readonly string[]; readonly ports: readonly NodePort[] };
-  /** The backend ports of ingress routes with a password or an allow list, and who may reach them. */
-  readonly guard?: { readonly allowFrom: readonly string[]; readonly ports: readonly NodePort[] };
+  /** The ports that are closed by default, and who may reach them all the same. */
+  readonly guard?: {
+    readonly allowFrom: readonly string[];
+    /** The backend ports of ingress routes with a password or an allow list. */
+    readonly ports: readonly NodePort[];
+    /** Private networks may reach these too. */
+    readonly dynamicPorts: readonly NodePort[];
+    /** The published ports that the host's firewall restricts. */
+    readonly filteredPorts: readonly FilteredPort[];
+  };
 }
 
 /** The default bridges of Docker and Podman, which may not exist yet. */

@@ -179,13 +179,25 @@ export const tenantChecks: readonly SecurityCheck[] = [
   {
     id: 'ingress-reservation',
     severity: 'low',
-    title: 'Tenants publish only reserved domains',
-    why: 'otherwise a tenant can publish any unused name that resolves to the ingress, with a valid certificate',
+    title: 'Namespaces other than default publish only reserved domains',
+    why: 'its tenants keep such a name while a job declares it, and then need a reservation to get it back',
     find: ({ unreservedHosts = [] }) =>
       unreservedHosts.map(({ Name, Namespace }) => ({
         where: `namespace ${Namespace}`,
         what: `it publishes ${Name} without a reservation`,
-        fix: `serai ingress reserve -namespace=${Namespace} ${Name}; when all hosts are reserved: serai ingress configure -require-reservation`,
+        fix: `serai ingress reserve -namespace=${Namespace} ${Name}`,
+      })),
+  },
+  {
+    id: 'open-ports',
+    severity: 'low',
+    title: "No job's ports are opened to everyone",
+    why: "the internet can reach them, even if they are dynamic or the host's firewall blocks them",
+    find: ({ openPorts = [] }) =>
+      openPorts.map(({ Namespace, JobID, Labels }) => ({
+        where: `job ${Namespace}/${JobID}`,
+        what: `these ports are open to everyone: ${Labels?.join(', ')}`,
+        fix: `check who needs them with "serai network ports", then: serai network close -namespace=${Namespace} ${JobID}`,
       })),
   },
   {

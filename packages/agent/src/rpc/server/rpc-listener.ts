@@ -54,6 +54,8 @@ export interface RpcListenerDependencies {
   readonly nodes?: NodeConnections;
   /** Without it the port is plain. */
   readonly tls?: TlsStore;
+  /** Returns false for a connection from outside the API's networks. Only an agent's certificate then gets it in. */
+  readonly admits?: (socket: Socket) => boolean;
   /** The methods that agents without a certificate may call on the join channel. Absent: joins are not accepted. */
   readonly join?: {
     readonly router: Router;
@@ -82,6 +84,8 @@ const joinTimeoutMs = 30_000;
 const joinMessages: MessageLimits = { maxMessageBytes: 65_536, maxDepth: 10, maxPendingBytes: 262_144 };
 /** Maximum number of concurrent calls on one join connection. Further ones are rejected. */
 const maxJoinCalls = 4;
+
+const outsideApiNetworks = 'the address is not in the networks of "serai network limit-api"';
 
 interface ClientCount {
   connections: number;
@@ -189,7 +193,7 @@ export class RpcListener {
     const store = this.#front?.store;
     const connection = this.#connect(transport, from, {
       tls: {
-        plainAllowed: () => store?.rpc !== 'required',
+        plainAllowed: () => store?.rpc !== 'required' && this.#admits(transport),
         start: store && store.rpc !== 'off' ? () => secure() : undefined,
         join: store && store.rpc !== 'off' && this.#dependencies.join ? () => join() : undefined,
       },
@@ -212,8 +216,9 @@ export class RpcListener {
   /** The selector byte of the join channel has been read. */
   #join(raw: Socket, from: Origin): void {
     const { join, clock } = this.#dependencies;
-    if (!join?.admit(from.client)) {
-      this.#refused(from, 'too many attempts to join from this address');
+    const isAdmitted = this.#admits(raw);
+    if (!isAdmitted || !join?.admit(from.client)) {
+      this.#refused(from, isAdmitted ? 'too many attempts to join from this address' : outsideApiNetworks);
       raw.destroy();
       return;
     }
@@ -237,6 +242,10 @@ export class RpcListener {
     });
   }
 
+  #admits(socket: Socket): boolean {
+    return this.#dependencies.admits?.(socket) ?? true;
+  }
+
   #refused(from: Origin, reason: string): void {
     this.#dependencies.metrics.incr('nomad.rpc.tls_handshake_failed');
     this.#dependencies.log.warn('rpc connection refused', {
@@ -253,6 +262,10 @@ export class RpcListener {
         const accepted = await this.#front?.accept(raw);
         if (!accepted) return;
         const { socket, peer, generation } = accepted;
+        if (!peer?.roles.some(({ role }) => role !== 'cli') && !this.#admits(socket)) {
+          socket.destroy();
+          throw new AppError('denied', outsideApiNetworks);
+        }
         this.#track(socket, this.#connect(socket, from, { peer }), { from, peer, generation });
       } catch (error) {
         this.#refused(from, AppError.from(error).message);

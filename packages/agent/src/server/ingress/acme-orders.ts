@@ -167,7 +167,7 @@ async function recordFailure(
   // Each type's reason is shown, since the one that the operator meant to work may not have been the last.
   const reasons = Object.entries(problems).map(([type, problem]) => `${type}: ${problem}`);
   const Problem =
-    hasEnded && outcome !== undefined && outcome !== 'valid' ? reasons.join('; ') : error.message;
+    hasEnded && outcome !== undefined && outcome !== 'valid' ? reasons.join('; ') : withLimitAdvice(error);
   log.warn('failed to obtain an ingress certificate', { host: row.ID, error: Problem });
   await writes.write('record ingress failure', (tx) => {
     const now = tx.get('ingressCertificates', row.ID) ?? row;
@@ -207,4 +207,11 @@ export async function checkIngressRenewal(context: IngressContext, work: AcmeWor
     if (tx.get('ingressCertificates', ID)?.RenewAtMs === beforeMs)
       updateIngressCertificate(tx, ID, { RenewAtMs, CheckAtMs });
   });
+}
+
+/** Let's Encrypt issues 50 new certificates a week for one registered domain, and its message links to that limit. */
+function withLimitAdvice({ message }: Error): string {
+  return message.includes('new-certificates-per-registered-domain')
+    ? `${message}. One wildcard certificate covers all subdomains: see "Wildcard certificates" in docs/guides/certificates.md`
+    : message;
 }

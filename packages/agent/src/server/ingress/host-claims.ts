@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
 // Finds what jobs and instances publish through the ingress, and derives the owner of each host from that.
 
-import type { IngressRoute, Job, ServiceRegistration } from '@serai/api';
+import type { IngressRoute, IngressSettings, Job, ServiceRegistration } from '@serai/api';
 import {
   type IngressPublication,
   ingressHostProblem,
   ingressRoutesOfJob,
   instancePublications,
+  needsHostReservation,
   templateRoutesOfJob,
 } from '#ingress';
-import { hasIngressTag, ingressSettingsRow, type StateReader, type WatchSet } from '#state';
+import { hasIngressTag, ingressSettingsRow, type StateReader, type Tx, type WatchSet } from '#state';
 import { ingressCanaries } from './canaries.ts';
 import { type HostClaim, NodeHosts } from './node-hosts.ts';
 
@@ -55,7 +56,11 @@ export function* publishedInstances(
 export function ingressHostClaims(state: StateReader): Map<string, HostClaim> {
   const settings = ingressSettingsRow(state).Settings;
   const declared = ingressJobs(state).flatMap((job) =>
-    ingressRoutesOfJob(job, settings).map(({ Host: Name, Namespace, JobID }) => ({ Name, Namespace, JobID })),
+    ingressRoutesOfJob(job, settings).flatMap(({ Host: Name, Namespace: namespace, JobID }) => {
+      const holder = state.get('ingressHosts', Name)?.Namespace === namespace ? namespace : undefined;
+      const request = { namespace, holder, needsReservation: needsHostReservation(job), settings };
+      return ingressHostProblem(Name, request) ? [] : { Name, Namespace: namespace, JobID };
+    }),
   );
   const instances = [...publishedInstances(state)];
   const nodeHosts = new NodeHosts(state, instances);
@@ -75,6 +80,18 @@ export function ingressHostClaims(state: StateReader): Map<string, HostClaim> {
   for (const claim of [...held, ...nodeHosts.held(ingressJobs(state)), ...declared]) add(claim);
   for (const claim of nodeHosts.wanted(claims)) add(claim);
   return claims;
+}
+
+/** Takes from tenants the hosts that they had only through a reservation of the earlier settings. */
+export function dropUnreservedClaims(tx: Tx, before: IngressSettings): void {
+  const { Settings: after } = ingressSettingsRow(tx);
+  for (const { Name, Namespace: namespace, JobID } of [...tx.list('ingressHosts')]) {
+    const job = tx.job(namespace, JobID);
+    const mayTake = (settings: IngressSettings): boolean =>
+      !ingressHostProblem(Name, { namespace, holder: undefined, needsReservation: true, settings });
+    if (job && needsHostReservation(job) && mayTake(before) && !mayTake(after))
+      tx.delete('ingressHosts', Name);
+  }
 }
 
 /** Whether a job's hosts depend on the attributes of nodes. */

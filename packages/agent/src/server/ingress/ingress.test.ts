@@ -454,7 +454,10 @@ test('keys go only to allowed ingress nodes, and survive a root key rotation and
   const plain = await cluster.addNode();
   await assert.rejects(view(plain.id), /has not registered as an ingress node/);
   await configure({ Nodes: plain.id });
-  await assert.rejects(view(), { message: /not among those/, reasonCode: 'ingress-node-excluded' });
+  await assert.rejects(view(), {
+    message: /not admitted as an ingress.* -nodes=\w{8},\w{8}$/,
+    reasonCode: 'ingress-node-excluded',
+  });
 });
 
 test('a supplied certificate is checked, reported before it expires, and replaced when it has', async (t) => {

@@ -3,7 +3,6 @@
 
 import {
   Ingress_AwaitDrained,
-  Ingress_GetNodeAddresses,
   Ingress_GetView,
   Ingress_Report,
   Ingress_SignMesh,
@@ -28,7 +27,6 @@ import { ingressPurpose } from '../keyring/sealed-fields.ts';
 import { issueMeshLeaf, meshTrust } from '../mesh/authority.ts';
 import { secureHosts, servedCertificate, withStoppedHosts } from './certificates.ts';
 import type { IngressContext } from './context.ts';
-import { nodeAddresses } from './node-addresses.ts';
 import { ingressNodeDenial } from './nodes.ts';
 import { withRouteSecrets } from './passwords.ts';
 import { noteClosedRoutes } from './route-health.ts';
@@ -57,13 +55,6 @@ export function ingressNodeEndpoints(context: IngressContext): readonly Endpoint
         KeyPairs: reply.KeysDigest === args.KeysDigest ? null : { Items: keyPairsOf(context, certificates) },
       };
     }),
-    endpoint(Ingress_GetNodeAddresses, (args, rpc) =>
-      digestQuery(context, { args, rpc }, (state, watch) => {
-        watch.table('nodes');
-        const value = nodeAddresses(state);
-        return { value, isKnown: value.Digest === args.Digest };
-      }),
-    ),
     endpoint(Ingress_Report, (args) => {
       ingressNode(store.snapshot(), args.NodeID);
       ingressNodes.record(args);

@@ -11,6 +11,7 @@ import {
   ingressHostProblem,
   isGuardedIngressPolicy,
   isHostTemplate,
+  needsHostReservation,
   operatorHostProblem,
   routesOfPublication,
   templateRoutesOfJob,
@@ -197,10 +198,10 @@ export class NodeHosts {
       .slice(0, -1)
       .flatMap((_, at) => claimOf(Name.split('.').slice(at).join('.')) ?? []);
     const isBelowOther = Boolean(job.ConfinedAs) && parent !== undefined && parent.Namespace !== namespace;
-    const rules = isBelowOther ? { ...settings, RequireReservation: true } : settings;
+    const needsReservation = isBelowOther || needsHostReservation(job);
     return (
       operatorHostProblem(Name, settings) ??
-      ingressHostProblem(Name, { namespace, holder: claim?.Namespace, settings: rules }) ??
+      ingressHostProblem(Name, { namespace, holder: claim?.Namespace, needsReservation, settings }) ??
       (isTaken ? `another rule or tag publishes ${Name}: use another name` : undefined)
     );
   }

@@ -4,8 +4,9 @@
 import type { Ingress_Report, Node } from '@serai/api';
 import { type Clock, Notifier, type ReasonCode } from '#base';
 import { maxUnreachableBackends } from '#ingress';
-import { ingressNodeAttribute, ingressSettingsRow, type StateReader } from '#state';
+import { admitsEveryIngressNode, ingressNodeAttribute, ingressSettingsRow, type StateReader } from '#state';
 import type { Args } from '../core/endpoint.ts';
+import { serverIdOf } from '../nodes/node-server.ts';
 
 /** Maximum age in milliseconds of an ingress node's report. After it, the node counts as not reporting. */
 const maxReportAgeMs = 30_000;
@@ -38,9 +39,12 @@ export function ingressNodeDenial(
 ): { readonly text: string; readonly reason?: ReasonCode } | undefined {
   if (node?.Attributes?.[ingressNodeAttribute] !== 'true')
     return { text: 'the node has not registered as an ingress node' };
-  const { Nodes } = ingressSettingsRow(state).Settings;
-  if (!Nodes?.length || Nodes.includes(node.ID)) return undefined;
-  const text = 'the node is not among those that "serai ingress configure -nodes" allows';
+  const admitted = ingressSettingsRow(state).Settings.Nodes ?? [];
+  // A server has the keys anyway.
+  if (admitted.includes(node.ID) || serverIdOf(state, node) || admitsEveryIngressNode(state))
+    return undefined;
+  const ids = [...admitted.filter((id) => state.node(id)), node.ID].map((id) => id.slice(0, 8));
+  const text = `the node is not admitted as an ingress, which gets the keys of all sites: serai ingress configure -nodes=${ids.join()}`;
   return { text, reason: 'ingress-node-excluded' };
 }
 

@@ -9,6 +9,7 @@ import {
   ACL_UpsertTokens,
   ACLPolicy,
   ACLToken,
+  Ingress_Configure,
   Ingress_GetView,
   Ingress_Report,
   Job_Deregister,
@@ -41,6 +42,7 @@ async function afterPurge(t: TestContext) {
   };
   const red = await tenant('red');
   const blue = await tenant('blue');
+  await cluster.call(Ingress_Configure, { ...root, Change: { Reservations: { test: 'red' } } });
   const worker = await cluster.addNode();
   const edge = await cluster.addNode({
     Datacenter: 'edge',

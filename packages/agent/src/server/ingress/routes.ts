@@ -18,6 +18,7 @@ import {
   ingressRouteResolver,
   ingressStrippedPrefix,
   isGuardedIngressPolicy,
+  needsHostReservation,
   operatorHostProblem,
   regularIngressRoutes,
   templateRoutesOfJob,
@@ -78,13 +79,15 @@ export function ingressRoutes(snapshot: StateReader, watch?: WatchSet): readonly
 /** Returns why a route's namespace may not use its host, if it may not. */
 function ownershipProblem(
   state: StateReader,
-  { Namespace: namespace, Host }: DeclaredIngressRoute,
+  { Namespace: namespace, JobID, Host }: DeclaredIngressRoute,
 ): string | undefined {
   const settings = ingressSettingsRow(state).Settings;
   const holder = state.get('ingressHosts', Host)?.Namespace;
+  const job = state.job(namespace, JobID);
+  const needsReservation = job !== undefined && needsHostReservation(job);
   return (
     operatorHostProblem(Host, settings) ??
-    ingressHostProblem(Host, { namespace, holder, settings }) ??
+    ingressHostProblem(Host, { namespace, holder, needsReservation, settings }) ??
     (holder === namespace
       ? undefined
       : `${Host} is not assigned yet; it must be in the job's own tags, without runtime variables`)

@@ -18,6 +18,7 @@ import { ingressPurpose } from '../keyring/sealed-fields.ts';
 import { changedChallengeSettings, checkChallengeSettings } from './acme-settings.ts';
 import { ingressSecretNames } from './certificates.ts';
 import type { IngressContext } from './context.ts';
+import { dropUnreservedClaims } from './host-claims.ts';
 import { offlineRoutesText } from './offline-routes.ts';
 import { deriveRoutes } from './routes.ts';
 import { checkOperatorRoutes, routingSettingsOf } from './routing-settings.ts';
@@ -169,6 +170,7 @@ export async function configureIngress(
     if (!Force) checkServedRoutes(context, tx, { ...Settings, Reservations: before.Reservations });
     const served = Guarded ? deriveRoutes(tx) : [];
     updateIngressSettings(tx, { Settings });
+    dropUnreservedClaims(tx, before);
     const loss = Guarded && offlineRoutesText(served, deriveRoutes(tx));
     if (loss) throw new AppError('conflict', loss, { reason: 'unnamed-loss' });
     for (const secret of sealed) {

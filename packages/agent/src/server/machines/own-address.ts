@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 // Checks an address of this server for "serai up -advertise": before the change, and again after it.
 
+import { once } from 'node:events';
+import { createServer } from 'node:net';
+import { networkInterfaces } from 'node:os';
 import { type Machine_CheckAddress, Machine_PingServer, make, type ReplyOf } from '@serai/api';
 import { joinHostPort, splitHostPort } from '#base';
 import { forgottenServers } from '../cluster/server-health.ts';
@@ -30,13 +33,28 @@ export async function checkOwnAddress(
 const etcdAddress = ({ gossip, servers }: MachineContext): string | undefined =>
   servers.members.length > 0 ? gossip?.membership.self().tags['etcd_addr'] : undefined;
 
-/** The agent listens on all addresses of its machine, so the others can try a new one before it is advertised. */
+/** Listens on these ports of each local address that lacks them, until `work` ends. */
+async function withTrialListeners<T>(ports: readonly number[], work: () => Promise<T>): Promise<T> {
+  const hosts = Object.values(networkInterfaces()).flatMap((all = []) => all.map(({ address }) => address));
+  const listeners = hosts.flatMap((host) =>
+    ports.map((port) => createServer((socket) => socket.destroy()).listen(port, host)),
+  );
+  await Promise.allSettled(listeners.map((listener) => once(listener, 'listening')));
+  try {
+    return await work();
+  } finally {
+    for (const listener of listeners) listener.close();
+  }
+}
+
+/** Has the others connect to a new address before it is advertised. Gossip and etcd may listen only on the present one. */
 async function tryAddress(context: MachineContext, host: string, signal: AbortSignal): Promise<Verdict> {
   const { options, servers, store } = context;
   const rpc = joinHostPort(host, options.rpcAdvertise.port);
-  const ports = [rpc, joinHostPort(host, options.serfAdvertise.port)];
+  const peerPorts = [options.serfAdvertise.port];
   const etcd = splitHostPort(etcdAddress(context) ?? '');
-  if (etcd?.port && etcd.host === options.rpcAdvertise.host) ports.push(joinHostPort(host, etcd.port));
+  if (etcd?.port && etcd.host === options.rpcAdvertise.host) peerPorts.push(etcd.port);
+  const ports = [rpc, ...peerPorts.map((port) => joinHostPort(host, port))];
 
   const { members } = servers;
   const state = store.snapshot();
@@ -45,7 +63,9 @@ async function tryAddress(context: MachineContext, host: string, signal: AbortSi
     .sort((a, b) => Number(b.Status === 'ready') - Number(a.Status === 'ready'))
     .slice(0, maxAddressWitnesses);
   const [ofServers, ofClients] = await Promise.all([
-    dialFrom(context, { IDs: members.map(({ id }) => id), Addresses: ports }, signal),
+    withTrialListeners(peerPorts, () =>
+      dialFrom(context, { IDs: members.map(({ id }) => id), Addresses: ports }, signal),
+    ),
     dialFrom(context, { IDs: clients.map(({ ID }) => ID), Addresses: [rpc] }, signal),
   ]);
 

@@ -34,6 +34,7 @@ export function auditCluster(
     unfinishedLockouts: unfinishedLockouts(state, hasRelyingParties(context)),
     unfinishedRotations: unfinishedCaRotation(state),
     unreservedHosts: unreservedHosts(state),
+    openPorts: [...state.list('openPorts')],
     ...agents,
     misplacedAllocs: misplaced.find(state),
     region: context.options.region,
@@ -126,6 +127,8 @@ type AskAgent = (
 
 interface Call {
   readonly ask: AskAgent;
+  /** Whether the agents also list their machines' ports. */
+  readonly withPorts?: boolean;
   readonly signal: AbortSignal;
 }
 
@@ -189,11 +192,11 @@ async function queryAll(
 
 async function queryAgent(
   context: PostureContext,
-  { ask, signal }: Call,
+  { ask, signal, withPorts }: Call,
   target: Omit<Target, 'name'>,
 ): Promise<AgentFacts | null> {
   const { ServerID = '', NodeID = '' } = target;
-  if (ServerID === context.options.serverId) return (await context.agentFacts?.(signal)) ?? null;
+  if (ServerID === context.options.serverId) return (await context.agentFacts?.(signal, withPorts)) ?? null;
   const timeout = new AbortController();
   const timer = context.clock.after(agentTimeoutMs, () =>
     timeout.abort(new AppError('timeout', `it did not respond within ${agentTimeoutMs / 1000} s`)),

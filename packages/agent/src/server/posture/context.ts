@@ -18,5 +18,5 @@ export interface PostureContext extends CoreContext {
   readonly keyring: Keyring;
   readonly vaults: VaultClusters;
   /** Reports the agent's configuration. */
-  readonly agentFacts: ((signal: AbortSignal) => Promise<AgentFacts>) | undefined;
+  readonly agentFacts: ((signal: AbortSignal, withPorts?: boolean) => Promise<AgentFacts>) | undefined;
 }

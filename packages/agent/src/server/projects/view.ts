@@ -16,6 +16,7 @@ import {
   type TaskGroup,
 } from '@serai/api';
 import {
+  closedPortDetail,
   crashedDuringDeployment,
   exchangedVolumeLines,
   hasFinished,
@@ -100,6 +101,9 @@ function serviceView(report: ServiceReport, observed: Observations): ProjectServ
   const ports = publishes
     ? running.flatMap(({ AllocatedResources }) => AllocatedResources?.Shared.Ports ?? [])
     : [];
+  const ClosedPorts = running
+    .flatMap(({ TaskStates }) => (publishes && TaskStates?.[Name]?.Events) || [])
+    .flatMap(({ Details, DriverMessage }) => (Details?.[closedPortDetail] ? DriverMessage : []));
 
   const { status, reason, sinceMs = 0 } = statusAt(report, observed);
   const recent = report.crashes.filter(({ endMs }) => endMs > observed.nowMs);
@@ -120,6 +124,7 @@ function serviceView(report: ServiceReport, observed: Observations): ProjectServ
     ...(isScheduledGroup(group) && { Schedule: scheduleView(state, job, group) }),
     ScalingProblem: scalingProblem(job, Name, 2) ?? '',
     Addresses: [...new Set(ports.map(({ HostIP, Value }) => `${HostIP}:${Value}`))],
+    ...(ClosedPorts.length > 0 && { ClosedPorts: [...new Set(ClosedPorts)] }),
     Status: status,
     ...(reason !== undefined && { StatusReason: reason, StatusSince: Math.round(sinceMs) * 1e6 }),
     ...(Restarts > 0 && { Restarts }),

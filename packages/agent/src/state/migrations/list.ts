@@ -6,8 +6,10 @@ import type { Tx } from '../tx.ts';
 import { backupHistory } from './backup-history.ts';
 import { composeDefaults, projectRecords, startTimes } from './compose-projects.ts';
 import { confineNewNamespaces } from './confinement.ts';
+import { admitServingIngressNodes } from './ingress-nodes.ts';
 import { type Migration, schemaVersion } from './migration.ts';
 import { oneOffJobs } from './one-off-jobs.ts';
+import { keepPortsOpen } from './open-ports.ts';
 import { rawExecGrants } from './raw-exec-grants.ts';
 import { recipeNames } from './recipe-names.ts';
 import { serviceNameClaims } from './service-name-claims.ts';
@@ -38,5 +40,7 @@ export function migrate(tx: Tx): void {
 export function raiseSchemaVersion(tx: Tx, release: string): void {
   if (schemaVersion(tx) >= currentSchemaVersion) return;
   confineNewNamespaces(tx);
+  admitServingIngressNodes(tx);
+  keepPortsOpen(tx);
   tx.put('schema', { Version: currentSchemaVersion, Release: release });
 }

@@ -14,6 +14,7 @@ import {
   ingressSettingsKey,
   ingressTagsAfterPromotion,
 } from '../tables/ingress-rows.ts';
+import { schemaKey } from '../tables/schema.ts';
 import type { Tx } from '../tx.ts';
 
 type Unindexed<Row> = Omit<Row, 'CreateIndex' | 'ModifyIndex'>;
@@ -39,6 +40,17 @@ export function updateIngressSettings(tx: Tx, change: Partial<Unindexed<IngressS
   const before = ingressSettingsRow(tx);
   tx.put('ingressSettings', { ...before, ...change, ...indexes(tx, before) });
 }
+
+/** Lets a client serve the ingress. Before the schema version is raised, an empty list admits every node, and must stay so. */
+export function admitIngressNode(tx: Tx, nodeId: string): void {
+  const { Settings } = ingressSettingsRow(tx);
+  if (admitsEveryIngressNode(tx) || Settings.Nodes?.includes(nodeId)) return;
+  updateIngressSettings(tx, { Settings: { ...Settings, Nodes: [...(Settings.Nodes ?? []), nodeId] } });
+}
+
+/** Whether any node may serve the ingress, as it may until all servers of a cluster from Serai 0.6.0 are upgraded. */
+export const admitsEveryIngressNode = (state: StateReader): boolean =>
+  !state.get('schema', schemaKey) && !ingressSettingsRow(state).Settings.Nodes?.length;
 
 /** Replaces the record of which namespace each ingress host name belongs to. */
 export function replaceIngressHosts(tx: Tx, hosts: ReadonlyMap<string, Unindexed<IngressHostRow>>): void {

@@ -280,6 +280,8 @@ const tableDefinitions = {
   },
   ...catalogDefinitions,
   networkSettings: { key: () => networkSettingsKey, indexes: {} },
+  apiLimit: { key: () => networkSettingsKey, indexes: {} },
+  openPorts: { key: ofJob, indexes: {} },
   networkMembers: {
     key: (row: NetworkMemberRow) => row.ID,
     indexes: {

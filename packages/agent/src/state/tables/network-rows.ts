@@ -15,6 +15,11 @@ export interface NetworkSettingsRow {
   readonly LeasedServiceAddresses: number;
 }
 
+/** The networks that may reach the API. Without this row, all may. */
+export interface ApiLimitRow {
+  readonly AllowFrom: readonly string[];
+}
+
 /** A node that has joined the cluster network. */
 export interface NetworkMemberRow {
   /** The node's ID. */

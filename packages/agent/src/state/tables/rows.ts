@@ -23,6 +23,7 @@ import type {
   Node,
   NodeCoordinate,
   NodePool,
+  OpenPorts,
   PreparedQuery,
   QuotaSpec,
   ScalingEvent,
@@ -56,6 +57,7 @@ import type {
 } from './ingress-rows.ts';
 import type { MeshAuthorityRow } from './mesh-rows.ts';
 import type {
+  ApiLimitRow,
   NetworkAddressRow,
   NetworkMemberRow,
   NetworkNameRow,
@@ -237,6 +239,8 @@ export interface TableRows {
   meshAuthority: MeshAuthorityRow;
   meshIntentions: MeshIntention;
   networkSettings: NetworkSettingsRow;
+  apiLimit: ApiLimitRow;
+  openPorts: OpenPorts;
   networkMembers: NetworkMemberRow;
   networkAddresses: NetworkAddressRow;
   networkNames: NetworkNameRow;
@@ -343,6 +347,8 @@ export const tableNames = [
   'backupOperations',
   'operations',
   'networkSettings',
+  'apiLimit',
+  'openPorts',
   'networkMembers',
   'networkAddresses',
   'networkNames',

@@ -98,6 +98,8 @@ const valid: Readonly<Record<string, { readonly query?: string; readonly body?: 
   'mesh.put-intention': { body: { SourceName: 'web', DestinationName: 'api', Action: 'allow' } },
   'mesh.delete-intention': { query: 'source=web&destination=api' },
   'network.configure': { body: { RotateKeys: true } },
+  'network.open-ports': { body: { Labels: ['http'], Open: true } },
+  'network.limit-api': { body: { AllowFrom: [] } },
   'network.explain': { query: 'target=db' },
   'client.alloc-container': { query: 'task=web&attach=true' },
   'client.alloc-port-forward': { query: 'task=web&port=80' },

@@ -116,8 +116,8 @@ async function startCluster(t: TestContext) {
     assert.equal(/UDP port 4651 of 10.77.0.1 does not respond/.test(stderr), node === b, stderr);
   };
   const [red, blue] = await Promise.all([
-    meshTenant(server, 'red'),
-    meshTenant(server, 'blue'),
+    meshTenant(server, 'red', 'red.internal'),
+    meshTenant(server, 'blue', 'blue.internal'),
     joinAs(a),
     joinAs(b),
   ]);

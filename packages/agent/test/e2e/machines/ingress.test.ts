@@ -40,12 +40,12 @@ test('published services on two machines get certificates and lose no request', 
   const visitor = await boot('visitor', '10.77.0.50');
   const nodes = [server, client];
   await server.ok(['up', '-ingress', ...server.place()]);
-  const created = await server.serai(['join-token', 'create', '-role=client']);
+  const created = await server.serai(['join-token', 'create', '-ingress']);
   assert.match(created.stderr, /^Ingress += in use \(pass -ingress to "serai join"/m);
   const joinToken = created.stdout.trim();
   const [red, blue, pebble] = await Promise.all([
-    meshTenant(server, 'red'),
-    meshTenant(server, 'blue'),
+    meshTenant(server, 'red', shop),
+    meshTenant(server, 'blue', 'internal'),
     startPebble(server, client.address),
     client.ok(['join', '-ingress', ...client.place(), `${joinToken}@${server.address}`]),
   ]);
@@ -90,7 +90,8 @@ test('published services on two machines get certificates and lose no request', 
   );
 
   await t.test("a tenant can't take another namespace's host or change the settings", async () => {
-    await assert.rejects(blue.run(blueJob(shop)), /shop.example.com belongs to another namespace/);
+    await assert.rejects(blue.run(blueJob(shop)), /shop.example.com is reserved for another namespace/);
+    await assert.rejects(blue.run(blueJob('free.example.com')), /is not reserved for namespace "blue"/);
     await assert.rejects(blue.run(blueJob('*.example.com')), /is not reserved for namespace "blue"/);
     assert.match((await blue.serai('ingress', 'reserve', '-namespace=blue', shop)).stderr, /403/);
     assert.match((await blue.serai('ingress', 'certificate', 'renew', shop)).stderr, /403/);

@@ -25,10 +25,10 @@ test('behind HAProxy, no request fails through a drain, the loss of the servers 
   const client = await boot('client', '10.77.0.2');
   const balancer = await boot('balancer', '10.77.0.50');
   await server.ok(['up', '-ingress', ...server.place()]);
-  const token = (await server.serai(['join-token', 'create', '-role=client'])).stdout.trim();
+  const token = (await server.serai(['join-token', 'create', '-ingress'])).stdout.trim();
   await client.ok(['join', '-ingress', ...client.place(), `${token}@${server.address}`]);
-  const red = await meshTenant(server, 'red');
   const host = 'shop.example.com';
+  const red = await meshTenant(server, 'red', host);
   await red.run([publishedGroup({ tags: [`host=${host}`], node: 'server' })]);
   const ca = join(balancer.home, 'ca.pem');
   await holds('the CA exists', async () => writeFileSync(ca, await red.ok('ingress', 'ca')));

@@ -239,7 +239,7 @@ test('a cluster moves to its public addresses for an outside machine, which reac
   assert.doesNotMatch(await m2.ok(['up', `-advertise=${m2.address}`]), /Restarting/);
   assert.deepEqual(taskLines(m2, 'site'), ['started']);
 
-  const token = (await m3.ok(['join-token', 'create'])).trim();
+  const token = (await m3.ok(['join-token', 'create', '-ingress'])).trim();
   await ok(outside, 'join', '-ingress', '-advertise=172.31.17.4', `${token}@${m3.address}`);
   await move(outside);
   assert.match(await m1.ok(['node', 'status', '-verbose']), /m4 .*240\.0\.0\.4 /);

@@ -44,7 +44,7 @@ async function startCluster(t: TestContext, machines: TutorialMachines): Promise
   cpSync(join(import.meta.dirname, 'readiness'), join(visitor.home, 'shop'), { recursive: true });
   await startDocker(t, machines, gunicornImages());
   const token = /^serai-1-client-\S+$/m.exec(
-    await machines.shell('serai up -ingress; serai join-token create -role=client'),
+    await machines.shell('serai up -ingress; serai join-token create -ingress'),
   );
   await machines.shell(`serai join -ingress ${token?.[0]}@10.0.0.1`, 'm2');
   await machines.shell(`serai ingress configure ${pebble.options.join(' ')} -email=ops@example.com`);
@@ -143,6 +143,7 @@ test('names, the ingress, releases and alerts agree with what a visitor gets', {
     await startCluster(t, machines);
     const red = await deployerOf(machines, 'red');
     const blue = await deployerOf(machines, 'blue');
+    await machines.shell(`serai ingress reserve -namespace=red ${host}`);
     await red(
       "RELEASE=one serai compose up; serai compose exec -i=false db psql -c 'CREATE TABLE orders (id serial)'",
     );

@@ -69,8 +69,8 @@ test('jobs are served from their Traefik tags, with their logins', {
     });
   try {
     await server.ok(['up', '-ingress', ...server.place()]);
-    const red = await meshTenant(server, 'red');
-    const blue = await meshTenant(server, 'blue');
+    const red = await meshTenant(server, 'red', 'red.test');
+    const blue = await meshTenant(server, 'blue', 'blue.test');
     const admin = site('admin', 'nomad', [
       ...[rule('admin'), 'routers.admin.middlewares=admins@file,moved'],
       ...[

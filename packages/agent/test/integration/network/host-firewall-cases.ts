@@ -6,7 +6,7 @@ import { execFile, execFileSync, spawn, spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
 import { promisify } from 'node:util';
-import { checkHost, HostFactReader } from '#host';
+import { checkHost, HostFactReader, openCommand } from '#host';
 import { type AllocNetworks, type HostNetworkUse, listFirewall, networkHost } from '#network';
 import { host, inside, other, pathOf, request, serve, setUp, withoutIptables } from './network-agent.ts';
 import { hostAddress, neighbour } from './network-box.ts';
@@ -100,7 +100,7 @@ interface HostFirewall {
   /** Denies the port of the task on the host's network. */
   readonly deny?: string;
   readonly disable: string;
-  /** Whether other machines reach published ports. */
+  /** Whether other machines reach published ports while the servers have sent no rules, as Nomad's never do. */
   readonly isBypassed: boolean;
 }
 
@@ -169,6 +169,93 @@ for (const [name, { needs, enable, reload, deny, disable, isBypassed }] of Objec
     shell(deny);
     await networks.firewall.repair();
     assert.deepEqual(await reached(group, taskPort), [], "the operator's explicit rule applies");
+  });
+
+const member = '192.0.2.4';
+const partner = '192.0.2.5';
+const lanNeighbour = '192.168.7.7';
+const incoming = (OpenPorts: number[] = []) => ({ nodes: [member], rules: { APIAllowFrom: [], OpenPorts } });
+
+/** Returns a function that says which of some ports the neighbor reaches from one of its addresses. */
+function withSources(t: TestContext) {
+  const sources = [member, partner, lanNeighbour];
+  shell(`${sources.map((each) => `ip -n neighbour address add ${each}/32 dev wire`).join('\n')}
+    ip route add ${lanNeighbour} via 192.0.2.2`);
+  t.after(() =>
+    shell(`${sources.map((each) => `ip -n neighbour address delete ${each}/32 dev wire`).join('\n')}
+      ip route delete ${lanNeighbour}; ip -n neighbour route flush exact ${hostAddress}/32`),
+  );
+  return (source: string, ...addresses: readonly string[]): Promise<string[]> => {
+    shell(`ip -n neighbour route replace ${hostAddress} dev wire src ${source}`);
+    return reached(neighbour, ...addresses);
+  };
+}
+
+const obeyed = {
+  ufw: {
+    run: networkHost.run,
+    // Docker accepts the connections to its published ports before ufw sees them.
+    enable: `${firewalls['ufw']?.enable}; iptables -I FORWARD -o docker0 -j ACCEPT; iptables -I FORWARD -i docker0 -j ACCEPT`,
+    allowPartner: `ufw allow from ${partner} to any port 8081; ufw insert 1 deny from ${lanNeighbour}`,
+    disable: 'ufw disable',
+  },
+  nftables: {
+    run: withoutIptables,
+    enable: `${operatorRules('drop', '')}\nnft add rule inet filter forward ct status dnat accept`,
+    allowPartner: `nft add rule inet filter input ip saddr { ${partner}, 10.9.0.0/16 } tcp dport 8081 accept
+      nft insert rule inet filter input ip saddr ${lanNeighbour} drop`,
+    disable: '',
+  },
+};
+
+for (const [name, { run, enable, allowPartner, disable }] of Object.entries(obeyed))
+  test(`published ports obey ${name}, apart from the cluster's nodes and the ports that an operator opens`, {
+    skip: name === 'ufw' && !existsSync('/usr/sbin/ufw') && 'needs ufw',
+  }, async (t) => {
+    addContainer(t);
+    const { agent } = setUp(t, { machine: { run } });
+    const networks = await agent();
+    t.after(() => shell(`${disable}\nnft flush ruleset`));
+    const from = withSources(t);
+    await networks.firewall.setIncoming(incoming());
+    const group = await startTasks(t, networks);
+    const both = [groupPort, containerPort];
+    assert.deepEqual(await from('192.0.2.2', ...both), both, 'without a firewall, they are open');
+
+    shell(enable);
+    await networks.firewall.repair();
+    assert.deepEqual(await from('192.0.2.2', ...both), []);
+    assert.deepEqual(await from(member, ...both), both);
+    assert.deepEqual(await reached(group, containerPort), [containerPort]);
+    assert.equal((await conditions(networks)).has('published-ports'), false);
+
+    const [closed] = networks.firewall.closedPorts([8080]);
+    assert.ok(closed);
+    shell(`${openCommand(closed.by, 8080, 'tcp')}\n${allowPartner}`);
+    await (await agent()).firewall.repair();
+    assert.deepEqual(await from('192.0.2.2', ...both), [groupPort]);
+    assert.deepEqual(await from(partner, ...both), both);
+    assert.deepEqual(await from(lanNeighbour, groupPort), [], 'a denied source stays out of an open port');
+
+    await networks.firewall.setIncoming(incoming([8081]));
+    assert.deepEqual(await from('192.0.2.2', ...both), both);
+  });
+
+for (const [tool, run] of Object.entries({ iptables: networkHost.run, nft: withoutIptables }))
+  test(`${tool}: dynamic ports accept only the cluster's nodes and private networks`, async (t) => {
+    addContainer(t);
+    const networks = await setUp(t, { machine: { run } }).agent();
+    t.after(() => shell('nft flush ruleset'));
+    const from = withSources(t);
+    await networks.firewall.setIncoming(incoming());
+    await networks.firewall.guard(other, { backends: [], dynamic: [5432, 8080] });
+    await startTasks(t, networks);
+    const all = [taskPort, groupPort, containerPort];
+    assert.deepEqual(await from('192.0.2.2', ...all), [containerPort]);
+    assert.deepEqual(await from(member, ...all), all);
+    assert.deepEqual(await from(lanNeighbour, ...all), all);
+    await networks.firewall.setIncoming(incoming([5432]));
+    assert.deepEqual(await from('192.0.2.2', taskPort), [taskPort]);
   });
 
 /** Checks that the host check names the open ports and the blocked ingress, and that its command unblocks the ingress. */
@@ -274,4 +361,10 @@ test('firewalld: tasks reach each other and other machines, also after a reload'
     assert.deepEqual(await reached(neighbour, taskPort, groupPort), [groupPort]);
   }
   await assertAdviceWorks(t, networks, true);
+
+  await networks.firewall.setIncoming(incoming());
+  assert.deepEqual(await reached(neighbour, groupPort), []);
+  shell('firewall-cmd --add-port=8080/tcp');
+  await networks.firewall.repair();
+  assert.deepEqual(await reached(neighbour, groupPort), [groupPort]);
 });

@@ -83,7 +83,7 @@ function formatSettings(settings: IngressSettings): string {
     ['Challenges', settings.ACMEChallenges?.join(', ') || 'automatic'],
     ['Web UI host', settings.UIHost || 'none'],
     ['Web UI networks', settings.UIAllow?.join(', ') || 'any'],
-    ['Nodes', settings.Nodes?.join(', ') || 'any that enables the ingress'],
+    ['Nodes', settings.Nodes?.join(', ') || 'only servers'],
     ['Require reservation', String(settings.RequireReservation)],
     ['Allow static ports', String(settings.AllowStaticPorts)],
     ...routingRows(settings),
@@ -161,11 +161,11 @@ their values, and an empty value clears one. Setting -acme accepts that CA's ter
     nodes: {
       kind: 'text',
       hint: 'ids',
-      help: 'IDs of the only nodes that may serve the ingress and get its keys, separated by commas.',
+      help: 'IDs of the nodes that may serve the ingress and get its keys, separated by commas. A server always may.',
     },
     'require-reservation': {
       kind: 'bool',
-      help: 'Let jobs publish only domains that are reserved for their namespace.',
+      help: 'Let all jobs, not only those of tenants, publish only domains that are reserved for their namespace.',
     },
     'allow-static-ports': {
       kind: 'bool',
@@ -201,7 +201,8 @@ export const reserve = defineCommand({
   usage: 'ingress reserve -namespace=<name> [options] <domain | tcp:port>',
   help: `
 Reserves a domain with all its subdomains, or a TCP port, for one namespace. Other namespaces lose those names at once.
-Wildcard hosts and TCP ports can be published only with a reservation. It needs a management token.`,
+Wildcard hosts, TCP ports, and a tenant's hosts outside the namespace "default" can be published only with a reservation.
+It needs a management token.`,
   flags: guardFlags,
   usesApi: true,
   flagsAnywhere: true,
@@ -223,7 +224,7 @@ Wildcard hosts and TCP ports can be published only with a reservation. It needs 
 /** The `serai ingress release` command. */
 export const release = changeCommand({
   usage: 'ingress release [options] <domain | tcp:port>',
-  help: 'Removes a reservation. Wildcard hosts and TCP ports that depend on it are no longer served.',
+  help: 'Removes a reservation. The hosts of tenants, wildcard hosts and TCP ports that depend on it are no longer served.',
   argument: 'a domain, or tcp:<port>',
   flags: guardFlags,
   change: async (call) => {

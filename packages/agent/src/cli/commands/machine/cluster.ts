@@ -53,8 +53,8 @@ export function clusterOf({ clock }: CommandContext, client: ApiClient): Cluster
     ping: async (nodeId) => {
       await inTime(client.value(routes.client.stats, { query: { node_id: nodeId } }));
     },
-    joinToken: async (Role) => {
-      const body = { Role, NodePool: '', NodeName: '', TTL: joinTokenTtlNs, Uses: 1 };
+    joinToken: async (Role, { hasIngress: Ingress }) => {
+      const body = { Role, Ingress, NodePool: '', NodeName: '', TTL: joinTokenTtlNs, Uses: 1 };
       const { Token, Stub } = await inTime(client.value(routes.pki.createJoinToken, { body }));
       return { token: new Secret(Token), region: Stub?.Region ?? 'global' };
     },

@@ -2,14 +2,17 @@
 // Sets up a group's shared network before its first task starts, and tears it down after the last one stops.
 
 import type { Node } from '@serai/api';
-import { AppError } from '#base';
-import type { AllocNetworks, GroupNetwork } from '#network';
+import { AppError, unlessAborted } from '#base';
+import { openCommand } from '#host';
+import { closedPortDetail, hostPortsOf } from '#model';
+import type { AllocNetworks, GroupNetwork, NetworkRequest } from '#network';
 import { BackendGuards, type IngressSettingsSource } from '../../networks/backend-guard.ts';
 import { hostNetworkUse, networkRequest } from '../../networks/group-network.ts';
+import type { IncomingFeed } from '../../networks/incoming-feed.ts';
 import type { TaskDrivers } from '../../options.ts';
 import { retryWhileDaemonIsDown } from '../../task/daemon-wait.ts';
 import { taskEvents } from '../../task/task-events.ts';
-import type { AllocHook } from '../alloc-hook.ts';
+import type { AllocHook, AllocHookContext } from '../alloc-hook.ts';
 
 /** The node, task drivers and network manager used by the allocation hook that sets up a group's network. */
 export interface NetworkHookDependencies {
@@ -19,6 +22,7 @@ export interface NetworkHookDependencies {
   /** Undefined if this client can't create networks. */
   readonly networks: AllocNetworks | undefined;
   readonly registration: IngressSettingsSource;
+  readonly incoming?: Pick<IncomingFeed, 'attempted'> | undefined;
 }
 
 /** Allocation hook that sets up and tears down the group's network. */
@@ -28,6 +32,7 @@ export function networkHook({
   drivers,
   networks,
   registration,
+  incoming,
 }: NetworkHookDependencies): AllocHook {
   const guards = networks && new BackendGuards(networks.firewall, registration);
   return {
@@ -36,27 +41,48 @@ export function networkHook({
       const { alloc, job, group } = context;
       const input = { alloc, job, group, region, node: node(), drivers };
       const request = networkRequest(input);
+      // A new allocation's ports must be closed before its tasks start.
+      if (!context.restored && incoming) await unlessAborted(incoming.attempted, context.signal);
       await guards?.apply(context, { isRestored: context.restored });
       if (!request || request.mode === 'host')
         await networks?.firewall.admit(hostNetworkUse(input), { isRestored: context.restored });
-      if (!request) return { networkStatus: null };
-      if (!networks)
-        throw new AppError('unsupported', `this client does not support the network mode "${request.mode}"`);
-      const setUp = (): Promise<GroupNetwork> => networks.setUp(request, context.signal);
-      const onWait = (message: string): void =>
-        context.emit(taskEvents.driver(`Waiting to set up the network: ${message}`));
-      const { clock, signal, restored } = context;
-      const { status } = await (restored
-        ? retryWhileDaemonIsDown(setUp, { clock, signal, onWait })
-        : setUp());
-      return { networkStatus: status };
+      const networkStatus = request ? await setUpNetwork(networks, request, context) : null;
+      await networks?.firewall.applyGuards();
+      if (networks && !context.restored) reportClosedPorts(networks, context);
+      return { networkStatus };
     },
     async update({ alloc, job, group }) {
       await guards?.apply({ alloc, job, group }, { isRestored: true });
+      await networks?.firewall.applyGuards();
     },
     async postrun({ alloc }) {
       guards?.forget(alloc.ID);
       await networks?.takeDown(alloc.ID);
     },
   };
+}
+
+async function setUpNetwork(
+  networks: AllocNetworks | undefined,
+  request: NetworkRequest,
+  context: AllocHookContext,
+): Promise<GroupNetwork['status']> {
+  if (!networks)
+    throw new AppError('unsupported', `this client does not support the network mode "${request.mode}"`);
+  const { clock, signal, restored } = context;
+  const setUp = (): Promise<GroupNetwork> => networks.setUp(request, signal);
+  const onWait = (message: string): void =>
+    context.emit(taskEvents.driver(`Waiting to set up the network: ${message}`));
+  const { status } = await (restored ? retryWhileDaemonIsDown(setUp, { clock, signal, onWait }) : setUp());
+  return status;
+}
+
+/** Names each static port that the host's firewall closes, with the command that opens it. */
+function reportClosedPorts({ firewall }: AllocNetworks, { alloc, group, emit }: AllocHookContext): void {
+  const ports = hostPortsOf(alloc, group).flatMap(({ port, isDynamic }) => (isDynamic ? [] : port));
+  for (const { hostPort, protocol, by } of ports.length > 0 ? firewall.closedPorts(ports) : []) {
+    const command = openCommand(by, hostPort, protocol === 'udp' ? 'udp' : 'tcp');
+    const text = `${by.kind} on node ${alloc.NodeName} closes port ${hostPort}/${protocol} to the internet. To open it, run there: ${command}`;
+    emit(taskEvents.driver(text, { [closedPortDetail]: String(hostPort) }));
+  }
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-import { ingressHostProblem, ingressRoutesOfJob } from '#ingress';
+import { ingressHostProblem, ingressRoutesOfJob, needsHostReservation } from '#ingress';
 import { hasIngressService, ingressSettingsRow } from '#state';
 import type { AdmissionRule } from '../rule.ts';
 
@@ -7,14 +7,14 @@ import type { AdmissionRule } from '../rule.ts';
 const maxReportedHosts = 10;
 
 /**
- * Job admission rule: a confined job may not publish a new name below a host of another namespace, where it would share
- * that site's cookies and reputation, unless the name is reserved for it.
+ * Job admission rule: a confined job of the namespace `default`, which needs no reservations, may not publish a new
+ * name below a host of another namespace, where it would share that site's cookies and reputation.
  */
 export const claimedDomainRule: AdmissionRule = {
   name: 'claimed domain',
   skipForDerivedJobs: true,
   check: (job, { state }) => {
-    if (!job.ConfinedAs || !hasIngressService(job)) return {};
+    if (!job.ConfinedAs || needsHostReservation(job) || !hasIngressService(job)) return {};
     const { Namespace: namespace } = job;
     const settings = ingressSettingsRow(state).Settings;
     const isAllowed = (host: string, RequireReservation: boolean): boolean =>

@@ -8,6 +8,7 @@ import {
   ingressRouteKey,
   ingressRoutesOfJob,
   maxIngressRoutes,
+  needsHostReservation,
   operatorHostProblem,
   publishedServices,
   reviewIngressJob,
@@ -114,11 +115,12 @@ function* conflictsOf(
   }: { readonly routes: readonly DeclaredIngressRoute[]; readonly settings: IngressSettings },
 ): Generator<string> {
   if (routes.length === 0) return;
+  const needsReservation = needsHostReservation(job);
   for (const host of new Set(routes.map(({ Host }) => Host))) {
     const holder = state.get('ingressHosts', host)?.Namespace;
     const problem =
       operatorHostProblem(host, settings) ??
-      ingressHostProblem(host, { namespace: job.Namespace, holder, settings });
+      ingressHostProblem(host, { namespace: job.Namespace, holder, needsReservation, settings });
     if (problem) yield problem;
   }
   const own = new Set(routes.map(ingressRouteKey));

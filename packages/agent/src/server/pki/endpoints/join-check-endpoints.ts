@@ -32,6 +32,7 @@ export function joinCheckEndpoints(context: PkiContext): readonly Endpoint[] {
     endpoint(Join_Check, async (args, rpc) => {
       if ((await authorize(args, rpc, ['server', 'client'])) === 'server')
         return await checkForServer(context, args, rpc);
+      if (args.Ingress && !requireJoinToken(context, args, rpc).Ingress) throw ingressNotGrantedError();
       const portsOf = (RPC: string): CheckReply['Self'] => ({ RPC, Gossip: '', Etcd: '' });
       return {
         Self: portsOf(context.rpcAddress()),
@@ -68,6 +69,12 @@ export function joinCheckEndpoints(context: PkiContext): readonly Endpoint[] {
     }),
   ];
 }
+
+const ingressNotGrantedError = (): AppError =>
+  new AppError(
+    'denied',
+    'this token does not admit an ingress, which gets the keys of all sites: create one with "serai join-token create -ingress", or join without -ingress',
+  );
 
 /** Returns why a server with these etcd versions can't join servers that run another, or ''. */
 export function etcdVersionObstacle(running: string, versions: readonly string[]): string {

@@ -7,6 +7,7 @@ import { AppError, matchesGlob, Secret } from '#base';
 import { joinSecretHash, joinSecretMatches, requestedKey, spkiId, verifyKeyProof } from '#pki';
 import type { RpcContext } from '#rpc';
 import {
+  admitIngressNode,
   type CertSubjectRow,
   findCertSubject,
   issuedBy,
@@ -97,6 +98,7 @@ async function claim(
       if (!useJoinToken(tx, token.ID, nowMs)) throw badToken();
       const meanwhile = checkIdentity(tx, { role, holder: args.Holder, keyId: spkiId(publicKey) });
       if (meanwhile) throw meanwhile;
+      if (token.Ingress) admitIngressNode(tx, args.Holder);
     },
   });
   context.metrics.incr('nomad.pki.joined', 1, { role });

@@ -82,6 +82,7 @@ async function create(
     Created: new Date(nowMs).toISOString(),
     CreatedBy: createdBy,
     ...(args.Grant ? { Grant: args.Grant } : {}),
+    ...(args.Ingress && role === 'client' && { Ingress: true }),
     Hash: joinSecretHash(token.secret),
   };
   const { index, result } = await writes.write('create join token', (tx) => createJoinTokenRow(tx, row));

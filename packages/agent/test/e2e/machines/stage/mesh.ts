@@ -13,11 +13,12 @@ import type { MachineUser } from './machine-user.ts';
 export const holds = (what: string, check: () => unknown): Promise<true> =>
   eventually(what, waitTimeoutMs, async () => ((await check()) === false ? undefined : true));
 
-/** Creates a namespace and a token that may read and submit its jobs, and returns commands that use them. */
-export async function meshTenant(server: MachineUser, name: string) {
+/** Creates a namespace with its reserved domains and a token that may read and submit its jobs, and returns commands that use them. */
+export async function meshTenant(server: MachineUser, name: string, ...domains: readonly string[]) {
   const file = join(server.home, `${name}.hcl`);
   writeFileSync(file, `namespace "${name}" { capabilities = ["list-jobs", "read-job", "submit-job"] }`);
   if (name !== 'default') await server.ok(['namespace', 'apply', name]);
+  for (const domain of domains) await server.ok(['ingress', 'reserve', `-namespace=${name}`, domain]);
   await server.ok(['acl', 'policy', 'apply', name, file]);
   const token = (
     await server.ok(['acl', 'token', 'create', `-policy=${name}`, '-t', '{{.SecretID}}'])

@@ -67,7 +67,7 @@ export class ReleaseCluster {
     const invitation = await cluster.#on('m1', 'serai context invite -management laptop');
     await cluster.operator(/serai context join .*/.exec(invitation)?.[0] ?? assert.fail(invitation));
     await cluster.operator(
-      `serai namespace apply team; echo '${deployPolicy}' | serai acl policy apply deploy -`,
+      `serai namespace apply team; serai ingress reserve -namespace=team example.com; echo '${deployPolicy}' | serai acl policy apply deploy -`,
     );
     const token = await cluster.operator("serai acl token create -policy=deploy -t '{{.SecretID}}'");
     cluster.#deployToken = token.trim();
@@ -75,7 +75,9 @@ export class ReleaseCluster {
   }
 
   async #join(name: string, role: 'server' | 'client'): Promise<void> {
-    const token = /^serai-1-\S+$/m.exec(await this.#on('m1', `serai join-token create -role=${role}`));
+    const token = /^serai-1-\S+$/m.exec(
+      await this.#on('m1', `serai join-token create -ingress -role=${role}`),
+    );
     await this.#on(name, `serai join ${role === 'server' ? '-server' : ''} -ingress ${token?.[0]}@10.0.0.1`);
   }
 

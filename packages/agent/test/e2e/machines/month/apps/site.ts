@@ -90,6 +90,7 @@ export class Site {
   async #inviteTeams(): Promise<void> {
     for (const team of teams) {
       await this.must(operator, `serai namespace apply ${team}`);
+      await this.must(operator, `serai ingress reserve -namespace=${team} ${team}.example.com`);
       await this.must(operator, `echo '${policyOf(team)}' | serai acl policy apply ${team} -`);
       for (const laptop of ['first', 'second'] as const) {
         const invitation = await this.must(

@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: MPL-2.0
+// Reads on which ports an agent's machine accepts connections, and who can reach them.
+
+import type { MachinePort } from '@serai/api';
+import { splitHostPort } from '#base';
+import { arrivalAddress, systemNetwork } from '#config';
+import { type GuardFacts, listFirewall, machinePorts, networkHost, readListeners } from '#network';
+import type { AgentOptions } from '../options.ts';
+
+type Services = Parameters<typeof machinePorts>[0]['services'];
+
+function servicesOf({ http, server, client, gossip, state, catalog }: AgentOptions): Services {
+  const named = (name: string, ports: readonly (number | undefined)[], more = {}) =>
+    ports.flatMap((port) => (port ? [[port, { name, ...more }] as const] : []));
+  const ofAddresses = (addresses: readonly { readonly port: number }[] = []) =>
+    addresses.map(({ port }) => port);
+  const etcd = state.kind === 'managed' ? Number(new URL(state.listenUrl).port) : undefined;
+  return new Map([
+    ...named('API', ofAddresses(http.addresses), { isApi: true }),
+    ...named('web UI', ofAddresses(http.browserAddresses), { isApi: true }),
+    ...named('catalog', [...ofAddresses(catalog?.http), ...ofAddresses(catalog?.https)], { isApi: true }),
+    ...named('RPC', [server?.rpcBind?.port], { isApi: true }),
+    ...named('gossip', [gossip?.bind.port]),
+    ...named('etcd', [etcd]),
+    ...named('cluster network', [client?.clusterNetwork.port], { isAdmitted: true }),
+    ...named('ingress', [client?.ingress?.httpPort, client?.ingress?.httpsPort]),
+  ]);
+}
+
+/** Lists the ports of an agent's machine. */
+export async function agentPorts(
+  options: AgentOptions,
+  {
+    guards,
+    apiAllowFrom,
+  }: { readonly guards: GuardFacts | undefined; readonly apiAllowFrom: readonly string[] },
+): Promise<MachinePort[]> {
+  const [listeners, listing] = await Promise.all([
+    readListeners(networkHost),
+    networkHost.isRoot ? listFirewall(networkHost.run, { withIpv6: true }) : undefined,
+  ]);
+  const advertised =
+    options.server?.rpcAdvertise.host ?? splitHostPort(options.client?.httpAddr ?? '')?.host ?? '';
+  const arrival = arrivalAddress(advertised, systemNetwork());
+  const translatedAddress = arrival === advertised ? undefined : arrival;
+  return machinePorts({
+    listeners,
+    listing,
+    guards,
+    translatedAddress,
+    apiAllowFrom,
+    services: servicesOf(options),
+  });
+}

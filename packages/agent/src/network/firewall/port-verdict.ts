@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: MPL-2.0
+// Works out whom the host's firewall lets connect to a port. Pure. A published port is forwarded before that firewall
+// sees it, so the agent repeats these decisions in rules of its own.
+
+import { parseCidr } from '#base';
+import type { IpFamily } from './bridge-traffic.ts';
+import { type FirewallListing, filterChains, firewallKindOf, type HostFirewall } from './host-firewall.ts';
+import { type HostChain, type HostRule, isAdmission, jumpTarget, maxJumpDepth } from './host-rules.ts';
+
+/** Maximum number of a host firewall's rules for single networks or interfaces that apply to a published port. Further ones are ignored. */
+const maxSourceRules = 100;
+
+/** Where a connection comes from. A part that is absent matches any. */
+export interface Source {
+  readonly network?: string;
+  /** It may end in the wildcard `*`. */
+  readonly interfaceName?: string;
+}
+
+/** A decision about the connections from a source. */
+export interface SourceRule extends Source {
+  readonly isAccepted: boolean;
+}
+
+/** How a firewall restricts a port. The first rule that matches decides, and the last one matches everything. */
+export interface PortVerdict {
+  readonly by: Pick<HostFirewall, 'kind' | 'chain'>;
+  readonly rules: readonly SourceRule[];
+}
+
+/** A port with its protocol. */
+export interface ProtocolPort {
+  readonly port: number;
+  readonly protocol: string;
+}
+
+const matchesAll = ({ network, interfaceName }: Source): boolean => !network && !interfaceName;
+
+/** Whether addresses that no rule names can connect, on some interface. */
+export function admitsStrangers({ rules }: PortVerdict): boolean {
+  return rules.some(({ network, isAccepted }) => isAccepted && !network);
+}
+
+/** Returns a function that says how the host's firewalls restrict a port, or undefined if they don't. */
+export function portVerdicts(
+  listing: FirewallListing,
+  family: IpFamily,
+): (port: ProtocolPort) => PortVerdict | undefined {
+  const chains = filterChains(listing, family);
+  return (port) => {
+    const [verdict, second] = chains.flatMap((chain): PortVerdict[] => {
+      const kind = chain.hook === 'input' && firewallKindOf(chain, listing.iptables !== undefined);
+      if (!kind) return [];
+      const rules = decisive(chainRules(chain, { chains, family, port, from: {}, depth: 0 }), chain);
+      const by = { kind, chain: `${chain.table} ${chain.name}`.trim() };
+      return rules.every(({ isAccepted }) => isAccepted) ? [] : [{ by, rules }];
+    });
+    // One list of rules can't express that a connection must pass two firewalls.
+    return verdict && second ? { by: verdict.by, rules: [{ isAccepted: false }] } : verdict;
+  };
+}
+
+/** Returns the rules up to the first one that matches everything, which may be the chain's policy. */
+function decisive(all: Iterable<SourceRule>, { hasDropPolicy }: HostChain): SourceRule[] {
+  const rules: SourceRule[] = [];
+  for (const rule of all) {
+    if (matchesAll(rule)) return [...rules, rule];
+    if (rules.length < maxSourceRules) rules.push(rule);
+  }
+  return [...rules, { isAccepted: !hasDropPolicy }];
+}
+
+interface Walk {
+  readonly chains: readonly HostChain[];
+  readonly family: IpFamily;
+  readonly port: ProtocolPort;
+  /** The source for which the chain was entered. */
+  readonly from: Source;
+  readonly depth: number;
+}
+
+function* chainRules(chain: HostChain, walk: Walk): Generator<SourceRule> {
+  const { port, protocol } = walk.port;
+  for (const rule of walk.depth < maxJumpDepth ? chain.rules : []) {
+    if (isAdmission(rule) || ![protocol, ''].includes(rule.protocol)) continue;
+    if (rule.ports?.every(([from, to]) => port < from || to < port)) continue;
+    // After a return for special packets, as in ufw's check of the destination, the chain handles only the others.
+    if (rule.verdict === 'return' && rule.scope !== 'networks') return;
+
+    const sources = sourcesOf(rule, walk);
+    if (!sources && isMeantToClose(rule)) yield { ...walk.from, isAccepted: false };
+    const target = jumpTarget(walk.chains, chain, rule);
+    for (const from of sources ?? []) {
+      if (target) yield* chainRules(target, { ...walk, from, depth: walk.depth + 1 });
+      else if (rule.verdict === 'accept' || rule.verdict === 'deny')
+        yield { ...from, isAccepted: rule.verdict === 'accept' };
+    }
+  }
+}
+
+/** Whether a rule with unknown conditions denies ordinary connections: it names the port, or spares only some sources. */
+function isMeantToClose({ verdict, ports, text }: HostRule): boolean {
+  const sparesSome = /! -[si] |(saddr|iif|iifname) != /.test(text) && !/\b(lo|docker0)\b/.test(text);
+  return verdict === 'deny' && (ports !== undefined || sparesSome);
+}
+
+/** Returns the sources that a rule matches, or undefined if it has conditions that are not understood. */
+function sourcesOf({ scope, networks, interfaces }: HostRule, { from, family }: Walk): Source[] | undefined {
+  // These values go into the agent's own rules.
+  const isPlain =
+    (networks ?? []).every((network) => parseCidr(network, { prefixOptional: true })) &&
+    (interfaces ?? []).every((name) => /^[\w.-]+\*?$/.test(name));
+  if (scope === 'special' || !isPlain || (networks && from.network) || (interfaces && from.interfaceName))
+    return undefined;
+
+  const ofFamily = networks?.filter((network) => network.includes(':') === (family === 'ipv6'));
+  const byNetwork = ofFamily?.map((network) => ({ ...from, network })) ?? [from];
+  return byNetwork.flatMap(
+    (source) => interfaces?.map((name) => ({ ...source, interfaceName: name })) ?? source,
+  );
+}

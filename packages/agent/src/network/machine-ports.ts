@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: MPL-2.0
+// Lists the ports on which a machine accepts connections, and says for each whether the internet can reach it. Pure.
+
+import { MachinePort, make } from '@serai/api';
+import { cidrContains, isLoopbackHost, parseCidr, parseIp } from '#base';
+import { protocolsOf } from './firewall/bridge-traffic.ts';
+import type { FirewallListing } from './firewall/host-firewall.ts';
+import { closedDynamicPorts, closesPorts, type GuardFacts } from './firewall/port-guards.ts';
+import { admitsStrangers, type PortVerdict, portVerdicts } from './firewall/port-verdict.ts';
+import { privateSources } from './firewall/task-access.ts';
+import type { HostListener } from './node-listeners.ts';
+
+/** What decides who can connect to a machine. */
+interface MachineFacts {
+  readonly listeners: readonly HostListener[];
+  /** Undefined if the firewall can't be read, as without root. */
+  readonly listing: FirewallListing | undefined;
+  /** Undefined on a machine that runs no tasks. */
+  readonly guards: GuardFacts | undefined;
+  /** The private address to which a NAT forwards the machine's public one, if any. */
+  readonly translatedAddress: string | undefined;
+  readonly apiAllowFrom: readonly string[];
+  /** What the agent uses each port number for. */
+  readonly services: ReadonlyMap<number, AgentService>;
+}
+
+/** A port of the agent itself. */
+interface AgentService {
+  readonly name: string;
+  /** Whether the limit of the API applies to it. */
+  readonly isApi?: boolean;
+  /** Whether the agent opens it in the host's firewall. */
+  readonly isAdmitted?: boolean;
+}
+
+interface Offer extends HostListener {
+  readonly isPublished: boolean;
+}
+
+type Reach = Pick<MachinePort, 'IsPublic' | 'Reason'>;
+
+const closed = (Reason: string): Reach => ({ IsPublic: false, Reason });
+const open = (Reason: string): Reach => ({ IsPublic: true, Reason });
+
+function isPrivateAddress(address: string): boolean {
+  const bytes = parseIp(address);
+  const networks = Object.values(privateSources).flatMap((all) =>
+    all.flatMap((each) => parseCidr(each) ?? []),
+  );
+  return bytes !== undefined && networks.some((network) => cidrContains(network, bytes));
+}
+
+/** Returns a machine's ports beyond loopback, in ascending order. */
+export function machinePorts(facts: MachineFacts): MachinePort[] {
+  const published = (facts.guards?.published ?? []).flatMap(({ hostAddress, hostPort, protocol: only }) =>
+    protocolsOf(only).map((protocol) => ({
+      address: hostAddress,
+      port: hostPort,
+      protocol,
+      isPublished: true,
+    })),
+  );
+  const listening = facts.listeners
+    .filter(({ address }) => !isLoopbackHost(address))
+    .map((listener) => ({ ...listener, isPublished: false }));
+  // A program may listen once for each address family, and Docker's proxy listens on a port that is published.
+  const offers = new Map<string, Offer>(
+    [...listening, ...published].map((offer) => [`${offer.port} ${offer.protocol} ${offer.address}`, offer]),
+  );
+  const firewalls = (['ipv4', 'ipv6'] as const).map(
+    (family) => facts.listing && portVerdicts(facts.listing, family),
+  );
+  return [...offers.values()]
+    .sort((a, b) => a.port - b.port || a.protocol.localeCompare(b.protocol))
+    .map((offer) => {
+      const verdict = firewalls[offer.address.includes(':') ? 1 : 0]?.(offer);
+      return make(MachinePort, {
+        Port: offer.port,
+        Protocol: offer.protocol,
+        Address: offer.address,
+        Service: facts.services.get(offer.port)?.name ?? '',
+        ...(limitOf(offer, facts) ?? firewallReach(offer, verdict, facts)),
+      });
+    });
+}
+
+/** Returns what closes a port apart from the host's firewall, if anything does. */
+function limitOf({ address, port, isPublished }: Offer, facts: MachineFacts): Reach | undefined {
+  const { guards, apiAllowFrom } = facts;
+  if (isPrivateAddress(address) && address !== facts.translatedAddress) return closed('private address');
+  if (facts.services.get(port)?.isApi && apiAllowFrom.length > 0)
+    return closed(`only the cluster's machines and ${apiAllowFrom.join(', ')}`);
+  if (!guards) return undefined;
+  if (isPublished && guards.allowFrom) return closed('only the networks of published_ports_allow_from');
+  if (guards.backends.includes(port) && guards.nodes.length > 0)
+    return closed("backend of a guarded route: only the cluster's nodes");
+  if (closedDynamicPorts(guards).includes(port))
+    return closed("dynamic port: only the cluster's nodes and private networks");
+  return undefined;
+}
+
+function firewallReach(offer: Offer, verdict: PortVerdict | undefined, facts: MachineFacts): Reach {
+  const { guards, listing } = facts;
+  const isOpened = guards?.rules?.OpenPorts?.includes(offer.port) === true;
+  if (isOpened && (offer.isPublished || !verdict)) return open('opened with "serai network open"');
+  if (!listing) return open("the agent can't read the host's firewall, which may block it");
+  if (!verdict) return open("no rule of the host's firewall blocks it");
+
+  const { kind } = verdict.by;
+  if (offer.isPublished && guards && !closesPorts(guards)) return open(`published in spite of ${kind}`);
+  if (facts.services.get(offer.port)?.isAdmitted) return open(`the agent opens it in ${kind}`);
+  if (admitsStrangers(verdict)) return open(`${kind} allows it`);
+  const allowed = verdict.rules.flatMap(({ network, isAccepted }) => (isAccepted && network) || []);
+  return closed(allowed.length > 0 ? `${kind} allows only ${allowed.join(', ')}` : `${kind} blocks it`);
+}

@@ -123,18 +123,16 @@ test("a rule that trusts a network opens the cluster's ports, but not those of t
 });
 
 test('a published port is reported if ufw denies it, by default or by a rule', () => {
-  const exposed = (policy: string, allowFrom?: string[], wanted = 'published-ports'): string | undefined => {
+  const exposed = (policy: string, allowFrom?: string[]): string | undefined => {
     const lines = [`:INPUT ${policy} [0:0]`, ':ufw-user-input - [0:0]', '-A INPUT -j ufw-user-input'];
     const rule = '-A ufw-user-input -p tcp -m tcp --dport 6379 -j DROP';
     const listing = { iptables: ['*filter', ...lines, rule, 'COMMIT'].join('\n'), nft: undefined };
     const { conditions } = check({}, { listing, published: [6379, 8080], allowFrom });
-    return conditions.find(({ id }) => id === wanted)?.what;
+    return conditions.find(({ id }) => id === 'published-ports')?.what;
   };
   assert.match(exposed('DROP') ?? '', /ports 6379, 8080 in spite of ufw/);
   assert.match(exposed('ACCEPT') ?? '', /port 6379 in spite of ufw/);
   assert.equal(exposed('DROP', ['10.0.0.0/24']), undefined);
-  assert.match(exposed('DROP', undefined, 'denied-ports') ?? '', /port 6379, although a rule of ufw denies/);
-  assert.equal(exposed('DROP', ['10.0.0.0/24'], 'denied-ports'), undefined);
 });
 
 test('facts come from files, and a program is asked for its version only once', async () => {

@@ -253,6 +253,7 @@ const faults: Readonly<Record<string, Partial<ClusterFacts>>> = {
   'namespace-exempt': { exemptNamespaces: { dev: 'confine-tenants' } },
   'tenant-network': { openNetworkJobs: ['dev/web'] },
   'deleted-references': { leftovers: [{ object: 'policy old', references: ['token c3a1b2d4'] }] },
+  'open-ports': { openPorts: [{ Namespace: 'dev', JobID: 'web', Labels: ['http'] }] },
   'ingress-reservation': { unreservedHosts: [{ Name: 'shop.example.com', Namespace: 'dev' }] },
   'quota-region': {
     namespaces: [make(Namespace, { Name: 'dev', Quota: 'q' })],

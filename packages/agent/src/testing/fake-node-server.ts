@@ -5,6 +5,7 @@ import {
   Alloc_GetAlloc,
   Alloc_GetAllocs,
   type Allocation,
+  Ingress_GetNodeAddresses,
   make,
   type Node,
   Node_EmitEvents,
@@ -99,6 +100,10 @@ export class FakeNodeServer {
           Allocs: Object.fromEntries([...this.#allocs].map(([id, alloc]) => [id, alloc.AllocModifyIndex])),
           Index: this.#index,
         });
+      })
+      .on(Ingress_GetNodeAddresses, async ({ Digest }, options) => {
+        while (Digest !== '') await this.#nextChange(options?.signal);
+        return make(Ingress_GetNodeAddresses.reply, { Digest: 'no nodes' });
       })
       .on(Alloc_GetAlloc, ({ AllocID }) =>
         make(Alloc_GetAlloc.reply, { Alloc: this.#allocs.get(AllocID) ?? null, Index: this.#index }),

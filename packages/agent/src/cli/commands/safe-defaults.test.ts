@@ -69,7 +69,7 @@ test('outside the namespace default, a tenant publishes only the host names that
   await run('namespace apply shop');
   await run('acl policy apply dev -', { file: 'namespace "*" { policy = "write" }' });
   const publish = (namespace: string, host: string, policy?: string): Promise<string> => {
-    const service = `service {\nport = "http"\nprovider = "nomad"\ntags = ["ingress.host=${host}"]\n}`;
+    const service = `service {\nname = "web"\nport = "http"\nprovider = "nomad"\ntags = ["ingress.host=${host}"]\n}`;
     const task = 'task "t" {\ndriver = "exec"\nconfig { command = "true" }\n}';
     const file = `job "${host}" {\ngroup "g" {\nnetwork {\nport "http" {}\n}\n${service}\n${task}\n}\n}`;
     return run(`job run -detach -namespace=${namespace} -`, { file, ...(policy && { policy }) });

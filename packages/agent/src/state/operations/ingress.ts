@@ -48,7 +48,7 @@ export function admitIngressNode(tx: Tx, nodeId: string): void {
   updateIngressSettings(tx, { Settings: { ...Settings, Nodes: [...(Settings.Nodes ?? []), nodeId] } });
 }
 
-/** Whether any node may serve the ingress, as it may until all servers of a cluster from Serai 0.6.0 are upgraded. */
+/** Whether any node may serve the ingress, as it may until an upgrade has raised the schema version. */
 export const admitsEveryIngressNode = (state: StateReader): boolean =>
   !state.get('schema', schemaKey) && !ingressSettingsRow(state).Settings.Nodes?.length;
 

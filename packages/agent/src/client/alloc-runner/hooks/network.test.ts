@@ -22,7 +22,7 @@ async function run(upMs: number, restored: boolean, context = { daemonUnreachabl
     node: mockNode,
     drivers,
     registration: { onIngressSettings: () => {} },
-    networks: { setUp, firewall: { guard: async () => {} } },
+    networks: { setUp, firewall: { guard: async () => {}, applyGuards: async () => {} } },
   } as unknown as NetworkHookDependencies);
   const alloc = fakeAlloc([fakeTask('web')], {
     group: { Networks: [make(NetworkResource, { Mode: 'bridge' })] },

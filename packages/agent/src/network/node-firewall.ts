@@ -5,7 +5,7 @@ import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
-import { bool, decode, IncomingRules, int, list, map, opt, type Static, str, struct } from '@serai/api';
+import { bool, decode, IncomingRules, int, list, map, opt, ptr, type Static, str, struct } from '@serai/api';
 import { AppError, type Logger, writeFileAtomic } from '#base';
 import { ApiGate } from './api-gate.ts';
 import type { BridgeOptions } from './bridge-network.ts';
@@ -49,7 +49,7 @@ const StoredGuards = struct('guarded ports', {
   ports: map(list(int)),
   dynamic: map(list(int)),
   nodes: list(str),
-  rules: opt(IncomingRules),
+  rules: opt(ptr(IncomingRules)),
 });
 
 /** What the servers say about who may connect to a node. */
@@ -134,7 +134,7 @@ export class NodeFirewall {
       this.#guarded.set(allocId, ports ?? []);
     for (const [allocId, ports] of Object.entries(guards?.dynamic ?? {}))
       this.#dynamic.set(allocId, ports ?? []);
-    this.#incoming = { nodes: guards?.nodes ?? [], rules: guards?.rules };
+    this.#incoming = { nodes: guards?.nodes ?? [], rules: guards?.rules ?? undefined };
     await this.#firewall.adopt();
   }
 

@@ -59,7 +59,7 @@ export const AgentFacts = struct('AgentFacts', {
   /** Why the agent can't reboot its machine, if it can't. */
   RebootObstacle: opt(str),
   /** The ports on which its machine accepts connections. Set only on request. */
-  Ports: opt(struct('AgentPorts', { Items: list(MachinePort) })),
+  Ports: opt(ptr(struct('AgentPorts', { Items: list(MachinePort) }))),
   /** The time on the agent's machine. */
   Now: time,
   /** The user that the agent runs as. */

@@ -132,7 +132,7 @@ export const Ingress_GetNodeAddresses = method('Ingress.GetNodeAddresses', clien
   request: struct('IngressNodeAddressesRequest', { NodeID: str, Digest: str, ...queryOptions }),
   reply: struct('IngressNodeAddressesResponse', {
     Addresses: list(str),
-    Rules: opt(IncomingRules),
+    Rules: opt(ptr(IncomingRules)),
     Digest: str,
     ...queryMeta,
   }),

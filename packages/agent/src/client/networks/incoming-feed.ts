@@ -84,7 +84,8 @@ export class IncomingFeed {
           signal,
           timeoutMs: 2 * maxAddressesWaitMs,
         });
-        if (reply.Digest !== Digest) await apply({ nodes: reply.Addresses ?? [], rules: reply.Rules });
+        if (reply.Digest !== Digest)
+          await apply({ nodes: reply.Addresses ?? [], rules: reply.Rules ?? undefined });
         [Digest, failures] = [reply.Digest, 0];
         this.#first.resolve();
       } catch (error) {

@@ -10,6 +10,7 @@ import { addressFileName } from '#config';
 import { DirectoryLock, nodeDisk } from '#engine';
 import { readDynamicVolumes } from '#volumes';
 import { auditDirectory } from './audit-trail.ts';
+import { deleteMachineSecret } from './servers/machine-token-file.ts';
 import { stopOrphanedTasks, supervisorOf } from './task-drivers.ts';
 
 /** The directories whose contents are deleted. */
@@ -19,6 +20,7 @@ const stateFiles = [
   'operator-token',
   'operator-token.rejected',
   'operator-token.request',
+  'operator-token.sha256',
   'join-token',
   'leave',
   'restoring',
@@ -55,6 +57,7 @@ export async function resetDataDirectory(
     const kept = [record, ...context.staticVolumes, ...volumes.map(({ path }) => path)].map(realPath);
     await stopOrphanedTasks(context, { isFinal: true });
     await keepEvidence(context);
+    await deleteMachineSecret(dataDir);
     for (const name of stateDirectories) await deleteDirectory(realPath(join(dataDir, name)), kept, context);
     for (const name of stateFiles) await new SafeDir(dataDir).remove(name, { recursive: true });
     return volumes;

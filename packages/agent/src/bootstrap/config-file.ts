@@ -130,7 +130,7 @@ server {
 }
 `;
 
-const aclBlock = `# Every request needs a token. The CLI on each server has one in its context.
+const aclBlock = `# Every request needs a token. The CLI on each server uses that machine's own.
 acl {
   enabled = true
 }

@@ -46,7 +46,6 @@ export {
   withoutBootstrapWarning,
 } from './local-agent.ts';
 export { hasLeftCluster, stateCopies, wasRemovedFromCluster, whyServerMustStay } from './membership.ts';
-export { operatorToken, requestOperatorToken } from './operator-token.ts';
 export { type LaunchDependencies, launchInBackground, selfCommand } from './process/launch.ts';
 export { type IdentifiedProcess, removePidFile, runningProcess, writePidFile } from './process/pid-file.ts';
 export { processIdentity } from './process/process-identity.ts';

@@ -25,7 +25,9 @@ export interface DataDirLayout {
   readonly leaveFile: string;
   /** The server's etcd membership record. */
   readonly memberFile: string;
-  /** The secret of the management token of a server's CLI. */
+  /** A link to the secret of a server's machine token, which is in memory. */
+  readonly machineTokenFile: string;
+  /** The lasting management token of releases up to 0.6.0. The agent deletes it once all servers are upgraded. */
   readonly operatorTokenFile: string;
 }
 
@@ -52,6 +54,7 @@ export function dataDirLayout(dataDir: string): DataDirLayout {
     tokenFile: join(dataDir, 'join-token'),
     leaveFile: join(dataDir, 'leave'),
     memberFile: join(dataDir, 'server', 'etcd', 'member.json'),
+    machineTokenFile: join(dataDir, 'machine-token'),
     operatorTokenFile: join(dataDir, 'operator-token'),
   };
 }

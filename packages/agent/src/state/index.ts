@@ -14,6 +14,7 @@ export { schemaVersion } from './migrations/migration.ts';
 export * from './operations/acl/auth-method.ts';
 export * from './operations/acl/bootstrap.ts';
 export * from './operations/acl/browser-session.ts';
+export * from './operations/acl/machine-token.ts';
 export * from './operations/acl/one-time-token.ts';
 export * from './operations/acl/policy.ts';
 export * from './operations/acl/role.ts';

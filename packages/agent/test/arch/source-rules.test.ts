@@ -167,7 +167,6 @@ const renamers: Readonly<Record<string, string>> = {
   'backup/volume-store.ts': "swaps a volume's directory",
   'agent/servers/restore-server.ts': 'moves restored images and the audit log into place',
   'agent/reset.ts': "moves a server's audit log aside",
-  'bootstrap/operator-token.ts': 'moves a rejected token aside',
   'runtime/log-file.ts': 'log rotation',
   'audit/sinks/file-sink.ts': 'log rotation',
   'client/logs/archive.ts': 'publishes a complete directory of retained logs',

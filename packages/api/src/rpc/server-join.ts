@@ -42,7 +42,7 @@ export const ServerJoin_Etcd = method('ServerJoin.Etcd', here(betweenServers), {
   reply: struct('EtcdVersionResponse', etcdVersionFields),
 });
 
-/** RPC with which a server that has just joined registers the management token of its machine's CLI. */
+/** RPC with which a server registers the next secret of its machine token. */
 export const ServerJoin_OperatorToken = method('ServerJoin.OperatorToken', writesBetweenServers, {
   request: struct('OperatorTokenRequest', { ServerID: str, Name: str, SecretHash: str, ...writeRequest }),
   reply: struct('OperatorTokenResponse', writeMeta),

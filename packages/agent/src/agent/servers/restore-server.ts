@@ -37,7 +37,7 @@ import { loadServerId } from '#storage';
 type Recovery = Parameters<typeof adoptRecoveredState>[1];
 
 /** Which backup to restore, and where. */
-interface ServerRestore extends Pick<Recovery, 'target' | 'key' | 'epoch' | 'surviving' | 'token'> {
+interface ServerRestore extends Pick<Recovery, 'target' | 'key' | 'epoch' | 'surviving'> {
   /** Its `server` directory must hold no state. */
   readonly dataDir: string;
   /** A directory on the same file system, which is created and deleted again. */

@@ -56,7 +56,7 @@ import {
 } from '#storage';
 import type { AgentOptions } from '../options.ts';
 import { gitSourceReader } from './git-reader.ts';
-import { registerOperatorToken } from './operator-token.ts';
+import { keepMachineToken } from './machine-token.ts';
 import { setResetNotice } from './reset-notice.ts';
 import { soloMembers } from './solo-members.ts';
 import { startStateEngine } from './state-engine.ts';
@@ -104,6 +104,9 @@ export interface ServerSide {
   /** Makes the server leave the etcd cluster when it stops. */
   readonly leaveOnStop: () => void;
 }
+
+/** Milliseconds for which a starting server waits for the leader to store its machine token. It then goes on without. */
+const machineTokenWaitMs = 5_000;
 
 /** Agent options with the server ID from the data directory. */
 type OwnOptions = AgentOptions & { readonly server: ServerOptions };
@@ -191,13 +194,30 @@ class ServerStart {
       await gossip?.attach(server);
       watch?.();
       managed?.allowMove();
-      await registerOperatorToken(server, this.#options.dataDir, log);
+      await this.#keepMachineToken(server);
       // A server that could not leave was not reset.
       await setResetNotice(server, false);
       return { server, gossip, leaveOnStop: () => managed?.leaveOnStop() };
     } finally {
       await this.#calls.stop();
     }
+  }
+
+  /** Waits for the first token, so that nobody else can bootstrap a new cluster once its API is open. */
+  async #keepMachineToken(server: Server): Promise<void> {
+    const { options, pki } = server.context;
+    if (!options.acl.enabled || !pki) return;
+    const { clock, log, lifecycle } = this.#deps;
+    const { dataDir } = this.#options;
+    const tasks = new TaskSet(log);
+    lifecycle.onStop('machine token', () => tasks.stop());
+
+    const checked = Promise.withResolvers<void>();
+    tasks.run('machine token', (signal) =>
+      keepMachineToken({ server, dataDir, log, signal }, checked.resolve),
+    );
+    const timer = clock.after(machineTokenWaitMs, checked.resolve);
+    await checked.promise.finally(() => timer.cancel());
   }
 
   #keepSnapshots({ context }: Server): void {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Atomic, durable file replacement: after a crash or power loss the file has its old or its new content.
 
-import { mkdir, open, rename, rm, stat } from 'node:fs/promises';
+import { mkdir, open, rename, rm, stat, symlink } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { localPlatform } from '../platform.ts';
 import { systemRandom } from '../random.ts';
@@ -96,6 +96,13 @@ export async function writeFileAtomicOn(
     throw error;
   }
   if (durable) await system.syncDirectory(dirname(path));
+}
+
+/** Makes a path a symbolic link, in place of any file or link, without a moment in which it is missing. */
+export async function replaceSymlink(path: string, target: string): Promise<void> {
+  const temporary = `${path}.${systemRandom.uuid()}`;
+  await symlink(target, temporary);
+  await rename(temporary, path);
 }
 
 /** Like `mkdir -p`, but every directory it creates survives a power loss. */

@@ -36,7 +36,7 @@ export async function runInForeground(
         await onStarted?.();
         if (hasStarter) return;
         // The agent works without a saved context.
-        await saveAgentContext(context, layout, agent).catch((error: unknown) =>
+        await saveAgentContext(context, layout, agent, 'agent').catch((error: unknown) =>
           context.ui.warn(`==> No context was saved for later commands: ${AppError.from(error).message}`),
         );
       },

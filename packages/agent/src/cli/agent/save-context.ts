@@ -1,108 +1,95 @@
 // SPDX-License-Identifier: MPL-2.0
-// Saves the CLI context for a local server that uses the built-in CA.
+// Points the CLI's context to a local server that uses the built-in CA.
 
-import { existsSync } from 'node:fs';
-import { Secret } from '#base';
-import { type DataDirLayout, type LocalAgent, operatorToken } from '#bootstrap';
+import { ApiClient, ApiError, routes } from '@serai/api';
+import { poll } from '#base';
+import type { DataDirLayout, LocalAgent } from '#bootstrap';
 import type { CommandContext } from '../command.ts';
 import { agentTransport } from '../connection/agent-transport.ts';
-import { retryDuringCaChange } from '../connection/ca-change-retry.ts';
-import { saveContext } from '../connection/renewal.ts';
-import { otherServerUrls, readKnownServers, writeKnownServers } from '../context/known-servers.ts';
+import { personalToken, writeMachineContext } from '../context/machine-context.ts';
 import { backUpContext } from '../context/replaced-context.ts';
-import { contextDirectory, readContextIfValid } from '../context/saved-context.ts';
+import { contextDirectory, readContextFile, readContextIfValid } from '../context/saved-context.ts';
+
+/** Milliseconds for which a command waits for the agent's machine token. It then warns. */
+const tokenWaitMs = 30_000;
 
 /**
- * Saves the address, certificate and token with which later CLI commands reach a local server. Returns the directory
- * that holds them, or undefined if they could not be saved. @param again the command that retries this step, if
- * saving the context is its only purpose; a failure is then always reported
+ * Makes later CLI commands go to a local server, as its machine. Returns the directory of the context, or undefined if
+ * there is no working one. `caller` is the agent itself, a command that starts it, or "context create".
  */
 export async function saveAgentContext(
   context: CommandContext,
   layout: DataDirLayout,
   agent: LocalAgent,
-  again?: string,
+  caller: 'agent' | 'start' | 'create' = 'start',
 ): Promise<string | undefined> {
+  const { ui, env } = context;
+  const { address, region, serverName, config } = agent;
+  const { dataDir } = layout;
   if (agent.role !== 'server') return undefined;
-  const { address } = agent;
   if (!agent.ownCa) {
-    context.ui.warn(`==> tls.auto is off: give -address=${address} and its certificates to each command.`);
+    ui.warn(`==> tls.auto is off: give -address=${address} and its certificates to each command.`);
     return undefined;
   }
-  const directory = contextDirectory(context.env);
+  const directory = contextDirectory(env);
   if (directory === undefined) {
-    context.ui.warn('==> Neither HOME nor SERAI_CONTEXT is set: no context is saved for later commands.');
+    ui.warn('==> Neither HOME nor SERAI_CONTEXT is set: no context is saved for later commands.');
     return undefined;
   }
-  const before = readContextIfValid(context.env);
-  // The data directory still identifies the agent after its address has changed.
-  const isSameAgent = before?.address === address || before?.dataDir === layout.dataDir;
-  const given = givenToken(context);
-  const others = [given, isSameAgent ? before?.token : undefined];
-  const found = agent.config.acl.enabled
-    ? await retryDuringCaChange(context.clock, () =>
-        operatorToken(agent, layout, {
-          others: others.filter((token) => token !== undefined),
-          connect: agentTransport,
-        }),
-      )
-    : undefined;
-  if (found && found.token === undefined) {
-    // Keep a context that points to another server of the cluster.
-    const usesAnother = before && !isSameAgent && !existsSync(layout.operatorTokenFile);
-    if (!usesAnother || again !== undefined) {
-      const command = again ?? `serai up -data-dir=${layout.dataDir}`;
-      context.ui.warn(tokenNeeded(layout, { resetIndex: found.resetIndex, again: command }));
-    }
-    return undefined;
-  }
-  const token = found?.token;
-  if (given && token && given.reveal() !== token.reveal())
-    context.ui.warn(
-      '==> NOMAD_TOKEN was not saved: the context has another token, which works. Unset NOMAD_TOKEN to use that one.',
-    );
-  const { region, serverName } = agent;
-  const wanted = { directory, address, region, serverName, dataDir: layout.dataDir };
-  const backup = await backUpContext(directory, { token, caFile: agent.files?.caCert ?? '' });
-  await retryDuringCaChange(context.clock, () =>
-    saveContext({ ...wanted, ...(token === undefined ? {} : { token }) }),
+
+  const before = readContextIfValid(env);
+  const own = before?.dataDir === dataDir ? before : undefined;
+  // A server that has joined leaves a context for another agent alone.
+  const isOther = before && !own && before.address !== address;
+  if (isOther && caller !== 'create' && config.tls.joinTokenFile !== '') return undefined;
+
+  const personal = own && personalToken(own)?.reveal();
+  const keepsToken = personal !== undefined && !(await isRefused(agent, personal));
+  const hasNothingToLose = own && (keepsToken || personal === undefined);
+  const backup = hasNothingToLose
+    ? undefined
+    : await backUpContext(directory, { token: undefined, caFile: agent.files?.caCert ?? '' });
+  const usualToken = config.acl.enabled ? 'machine' : 'none';
+  await writeMachineContext(
+    { directory, address, region, serverName, dataDir },
+    keepsToken ? 'saved' : usualToken,
   );
-  // A copy of the context needs an address that works from other machines. The first command fetches the full list.
-  if (readKnownServers(directory).others.length === 0)
-    await writeKnownServers(directory, {
-      others: otherServerUrls(address, [agent.config.advertised.rpc]),
-      atMs: 0,
-    });
-  if (before && before.address !== address) {
-    context.ui.warn(
+
+  if (before && before.address !== address)
+    ui.warn(
       `==> Commands now go to ${address}, no longer to ${before.address}. To switch back, run "serai up" with that agent's -data-dir.`,
     );
-  }
   if (backup !== undefined)
-    context.ui.warn(`==> The previous CLI context was replaced. To use its backup: SERAI_CONTEXT=${backup}`);
-  return directory;
+    ui.warn(`==> The previous CLI context was replaced. To use its backup: SERAI_CONTEXT=${backup}`);
+  const needsToken = config.acl.enabled && !keepsToken && caller !== 'agent';
+  return !needsToken || (await awaitMachineToken(context, layout, agent)) ? directory : undefined;
 }
 
-function tokenNeeded(
-  { dataDir, operatorTokenFile }: DataDirLayout,
-  { resetIndex, again }: { readonly resetIndex: string; readonly again: string },
-): string {
-  const need = `==> Commands on this machine need a token of the cluster. To save one: NOMAD_TOKEN=<token> ${again}`;
-  const reset = `echo ${resetIndex || '<reset index>'} > ${dataDir}/server/acl-bootstrap-reset`;
-  // Only the leader reads the file, and without a token there is no way to ask which server that is.
-  if (!existsSync(operatorTokenFile))
-    return `${need}
-    If no management token is left, run "${reset}" on each server, then "${again}" here.`;
-  return `${need}
-    The cluster does not know the one in ${operatorTokenFile}: it was deleted, or a snapshot of another cluster was restored.
-    When no management token is left, make a new one:
-      rm ${operatorTokenFile}
-      ${reset}
-      ${again}`;
+async function awaitMachineToken(
+  context: CommandContext,
+  { machineTokenFile }: DataDirLayout,
+  agent: LocalAgent,
+): Promise<boolean> {
+  const works = await poll(context, { everyMs: 200, forMs: tokenWaitMs }, async () => {
+    const secret = readContextFile(machineTokenFile)?.trim();
+    return secret !== undefined && !(await isRefused(agent, secret));
+  });
+  if (!works)
+    context.ui.warn(
+      "==> Commands on this machine have no token yet. The server must be running, and have a leader: see the agent's log.",
+    );
+  return works ?? false;
 }
 
-/** Returns the token from NOMAD_TOKEN, if any. */
-function givenToken({ env }: CommandContext): Secret | undefined {
-  const token = env['NOMAD_TOKEN'] ?? '';
-  return token === '' ? undefined : new Secret(token);
+/** Whether the cluster says that it does not know a token. Without an answer, it has not. */
+async function isRefused(agent: LocalAgent, token: string): Promise<boolean> {
+  const transport = agentTransport(agent);
+  try {
+    await new ApiClient({ token }, { transport: transport.send }).value(routes.aclTokens.self, {});
+    return false;
+  } catch (error) {
+    return error instanceof ApiError && [403, 404].includes(error.status);
+  } finally {
+    transport.close();
+  }
 }

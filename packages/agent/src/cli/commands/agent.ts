@@ -122,7 +122,7 @@ export function loadAgentConfig(
 }
 
 /** Returns the `serai context create` command line for an agent started with these flags. */
-export function contextCreateCommand(flags: Flags<never>): string {
+function contextCreateCommand(flags: Flags<never>): string {
   const pathFlags = flags.inOrder.filter(({ name }) => name === 'config' || name === 'data-dir');
   return ['serai context create', ...pathFlags.map(({ name, value }) => `-${name}=${value}`)].join(' ');
 }

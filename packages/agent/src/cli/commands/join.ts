@@ -18,7 +18,6 @@ import {
   prepareFirstStartCleanup,
   readLocalAgent,
   rejoinWithToken,
-  requestOperatorToken,
   startAgent,
   storedRole,
   systemdUnit,
@@ -49,7 +48,6 @@ import { apiFlags } from '../api-flags.ts';
 import { type CommandContext, defineCommand, incompleteExitCode } from '../command.ts';
 import { agentTransport } from '../connection/agent-transport.ts';
 import { type Api, connect } from '../connection/api.ts';
-import { readContextIfValid } from '../context/saved-context.ts';
 import type { Flags } from '../flags.ts';
 import { checkPeers, fetchLivePeers, type PeerView } from '../join/peers.ts';
 import { tryConnect } from '../join/ports.ts';
@@ -140,9 +138,6 @@ A client that was offline during a CA rotation can rejoin with a new token and k
     await writeFileAtomic(layout.tokenFile, `${target.token}\n`);
     if (reached.address) await storeReachedAddress(layout.dataDir, reached.address);
     if (flags.bool('new-config')) await (await import('#agent')).forgetConfigFiles(layout.dataDir);
-    // A context for another agent is kept.
-    const savedFor = readContextIfValid(context.env)?.dataDir ?? layout.dataDir;
-    if (role === 'server' && savedFor === layout.dataDir) await requestOperatorToken(layout);
     await writeFileAtomic(layout.configFile, configText(tested, reached.natAddress));
     return await start(context, flags, {
       layout,

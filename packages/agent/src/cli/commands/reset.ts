@@ -17,6 +17,8 @@ import { dataDirFlag } from '../agent/setup-flags.ts';
 import { disableService, ownAgentLayout, stopAgent } from '../agent/stop-agent.ts';
 import { type CommandContext, defineCommand } from '../command.ts';
 import { agentTransport } from '../connection/agent-transport.ts';
+import { deleteContext } from '../context/machine-context.ts';
+import { readContextIfValid } from '../context/saved-context.ts';
 import { confirmUnnamedLoss, guardFlags } from '../guard.ts';
 
 /** The `serai reset` command. */
@@ -74,6 +76,8 @@ The command asks first. Without a terminal, it needs -yes.`,
     await disableService(context, layout);
     const { resetDataDirectory } = await import('#agent');
     const volumes = await resetDataDirectory({ dataDir, staticVolumes, clock, log: nullLogger });
+    const saved = readContextIfValid(context.env);
+    if (saved?.dataDir === dataDir) await deleteContext(saved.directory);
     await retireConfig(layout);
     ui.output('==> This machine no longer belongs to a cluster');
     for (const { name, path } of volumes) ui.output(`    Kept host volume ${name}: ${path}`);

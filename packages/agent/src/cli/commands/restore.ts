@@ -14,7 +14,7 @@ import {
   repositoryAt,
   type Snapshot,
 } from '#backup';
-import { AppError, LogHub, nullMetrics, Secret, systemRandom, UsageError, writeFileAtomic } from '#base';
+import { AppError, LogHub, nullMetrics, type Secret, systemRandom, UsageError, writeFileAtomic } from '#base';
 import {
   type DataDirLayout,
   dataDirectory,
@@ -196,7 +196,6 @@ async function download(
     ui.output(`==> Restoring backup ${snapshot.id}, made ${formatAge(snapshot.timeMs, clock.nowMs())}`);
     await makeDataDirectory(layout);
     await clearServer(layout);
-    const token = new Secret(systemRandom.uuid());
     const epoch = flags.bool('trial') ? 0 : 1 + Math.max(...snapshots.map((each) => lineageOf(each).Epoch));
     const onProgress = (DoneBytes: number, TotalBytes: number): void =>
       void display
@@ -212,12 +211,10 @@ async function download(
         download: join(downloadOf(layout), snapshot.id),
         snapshot,
         epoch,
-        token,
         surviving: flags.list('surviving'),
       },
       { restic, onProgress, signal, clock, random: systemRandom, log, metrics: nullMetrics },
     );
-    await writeFileAtomic(layout.operatorTokenFile, `${token.reveal()}\n`);
     for (const warning of warnings) ui.warn(`==> ${warning}`);
     if (lost.some(({ Attributes }) => Attributes?.['driver.docker.volumes.enabled'] === 'true'))
       await writeFileAtomic(join(`${layout.configFile}.d`, '00-restored.hcl'), dockerVolumes, {

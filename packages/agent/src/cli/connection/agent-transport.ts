@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Connects to a local agent's HTTP API with the agent's own certificate, before the CLI has one. Anyone who can read
-// the data directory has that certificate anyway.
+// Connects to a local agent's HTTP API with the agent's own certificate. Anyone who can read the data directory has that
+// certificate anyway.
 
 import type { AgentAccess } from '#bootstrap';
 import { NodeTransport } from './node-transport.ts';

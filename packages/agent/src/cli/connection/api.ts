@@ -159,7 +159,8 @@ export function nodeTransport(
     caFile: tls.caCert,
     isTlsStale: () => {
       if (!loaded || !context) return false;
-      const { renewAtMs, expiresMs } = loaded.saved;
+      const { renewAtMs, expiresMs, isMachine } = loaded.saved;
+      if (isMachine) return context.clock.nowMs() >= loaded.atMs + renewalRetryMs;
       const isDue = context.clock.nowMs() >= Math.max(renewAtMs, loaded.atMs + renewalRetryMs);
       return isDue || reread(loaded.saved).expiresMs !== expiresMs;
     },
@@ -167,16 +168,19 @@ export function nodeTransport(
       loaded = undefined;
       if (saved && context)
         loaded = { saved: await renewIfDue(saved, context, renewAt), atMs: context.clock.nowMs() };
-      return await transportTls(tls).catch(async (error: unknown) => {
+      // A renewal may have turned the context into a machine's, whose files are elsewhere.
+      const { clientCert, clientKey } = loaded && tls.clientCert === saved?.clientCert ? loaded.saved : tls;
+      const files = { ...tls, clientCert, clientKey };
+      return await transportTls(files).catch(async (error: unknown) => {
         if (!saved || !context) throw error;
         // A starting agent or another command may be between writing the saved key and its certificate.
         await context.clock.sleep(contextRewriteMs);
-        return await transportTls(tls);
+        return await transportTls(files);
       });
     },
     currentToken: (given) =>
       (saved && isTokenSaved && given === token && reread(saved).token?.reveal()) || given,
-    ...(saved && context ? { onCertificate: caFollower(saved, context, renewAt) } : {}),
+    ...(saved && !saved.isMachine && context ? { onCertificate: caFollower(saved, context, renewAt) } : {}),
     ...(saved ? { connectTimeoutMs } : {}),
     ...(saved ? { source: `${saved.directory}/context.json` } : {}),
     ...(httpAuth === '' ? {} : { httpAuth }),

@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: MPL-2.0
 // Renews the certificate of the saved CLI context. Any command renews it after half of its lifetime, authenticating
-// with the old one. An expired one is replaced using the agent's own certificate, if the command can read that.
+// with the old one.
 
 import { X509Certificate } from 'node:crypto';
+import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
-import { hostname, userInfo } from 'node:os';
-import { hasApiReason } from '@serai/api';
 import { AppError, type Clock, Secret } from '#base';
 import { issuedFiles } from '#bootstrap';
-import { keyPem, newKey, peerIdentity, readPrivateKey } from '#pki';
+import { peerIdentity, readPrivateKey } from '#pki';
 import { connectionFailure, hasReason } from '#rpc';
 import { type CliCertificate, requestCliCertificate } from '../context/cli-certificate.ts';
 import { renewInvitedCertificate } from '../context/invitation.ts';
+import { personalToken, writeMachineContext } from '../context/machine-context.ts';
 import {
   replaceSavedToken,
   type SavedContext,
@@ -19,23 +19,12 @@ import {
   writeContextSettings,
 } from '../context/saved-context.ts';
 import type { Ui } from '../terminal.ts';
-import { agentTransport } from './agent-transport.ts';
 import { retryDuringCaChange } from './ca-change-retry.ts';
 import { NodeTransport } from './node-transport.ts';
 import { transportTls } from './tls-files.ts';
 
 /** Remaining lifetime in milliseconds below which a failed renewal prints a warning. */
 const warnBelowMs = 6 * 3_600_000;
-/**
- * Maximum length in characters of the `user.host` label of a CLI certificate. Longer labels are truncated, leaving
- * space for the suffix that distinguishes it from a revoked one.
- */
-const maxLabelLength = 100;
-/**
- * Maximum number of certificate labels tried for one user and machine when earlier ones were revoked. After that, the
- * request fails.
- */
-const maxLabels = 50;
 
 /**
  * Renews the client certificate in the CLI's saved credentials, or replaces it if it has expired. Throws only in the
@@ -52,7 +41,8 @@ export async function renewContext(
     // A renewal that was not due must be repeated too if it fails: its response has the current CAs, or a new token.
     if (saved.renewAtMs > clock.nowMs()) await writeContextSettings({ ...saved, renewAtMs: 0 });
     if (saved.joinAddress) await renewInvited(saved, { joinAddress: saved.joinAddress, address, clock });
-    else await (leftMs > 0 ? renewCertificate(saved, address, clock) : saveContext(saved));
+    else if (isBesideServer(saved)) await pointToServer(saved);
+    else await renewCertificate(saved, address, clock);
   } catch (error) {
     const { message } = AppError.from(error);
     // Another server may respond: let the command fail over.
@@ -61,9 +51,7 @@ export async function renewContext(
       throw new AppError('unavailable', message, { context: { code: 'ECONNREFUSED' }, cause: error });
     }
     const where = `${saved.directory}/context.json`;
-    const fix = saved.joinAddress
-      ? 'ask for a new invitation ("serai context invite")'
-      : '"serai up" on the server\'s machine issues a new one';
+    const fix = 'ask for a new invitation ("serai context invite")';
     if (
       leftMs <= 0 &&
       (hasReason(error, 'no-leader', 'not-ready') || AppError.from(error).code === 'timeout')
@@ -81,6 +69,15 @@ export async function renewContext(
     if (leftMs < warnBelowMs)
       ui.warn(`The certificate of ${where} expires soon and was not renewed: ${message}`);
   }
+}
+
+const isBesideServer = ({ dataDir }: SavedContext): boolean =>
+  dataDir !== '' && existsSync(issuedFiles(dataDir, 'server').clientKey);
+
+/** Turns a context that 0.6.0 saved on a server's machine into that machine's own. */
+async function pointToServer(saved: SavedContext): Promise<void> {
+  if (personalToken(saved)) await writeMachineContext(saved, 'saved');
+  else await writeMachineContext(saved, saved.token ? 'machine' : 'none');
 }
 
 /** Renews an invited context's certificate at the RPC port of the server that has the HTTP address `address`. */
@@ -120,31 +117,11 @@ async function renewCertificate(saved: SavedContext, address: string, clock: Clo
     const { certified } = peerIdentity(new X509Certificate(await readFile(clientCert, 'utf8')));
     const issued = await requestCliCertificate(transport.send, {
       key,
-      label: certified?.holder ?? defaultLabel(),
+      label: certified?.holder ?? '',
       token: saved.token,
     });
     const texts = { issued, key: new Secret(pem) };
     await retryDuringCaChange(clock, () => verifyAndWriteContext({ ...saved, ...issued }, texts, address));
-  } finally {
-    transport.close();
-  }
-}
-
-/**
- * Saves the CLI's default address and credentials with a new key and client certificate, which it requests by
- * authenticating with the local server's own certificate.
- */
-export async function saveContext(
-  context: Pick<SavedContext, 'directory' | 'address' | 'region' | 'serverName' | 'dataDir' | 'token'>,
-): Promise<SavedContext> {
-  const transport = agentTransport({ ...context, files: issuedFiles(context.dataDir, 'server') });
-  try {
-    const key = newKey();
-    const issued = await requestWithUsableLabel((label) =>
-      requestCliCertificate(transport.send, { key, label, token: context.token }),
-    );
-    const { renewAtMs, expiresMs } = issued;
-    return await verifyAndWriteContext({ ...context, renewAtMs, expiresMs }, { issued, key: keyPem(key) });
   } finally {
     transport.close();
   }
@@ -174,38 +151,4 @@ async function verifyAndWriteContext(
     transport.close();
   }
   return await writeContext(context, { ca, certificate: cert, key });
-}
-
-/**
- * Requests a certificate under the default label. If that label was revoked (for example, after a theft), appends a
- * number. It always takes the first usable label, so that certificates do not accumulate.
- */
-async function requestWithUsableLabel(
-  request: (label: string) => Promise<CliCertificate>,
-): Promise<CliCertificate> {
-  for (let number = 1; ; number++) {
-    try {
-      return await request(number === 1 ? defaultLabel() : `${defaultLabel()}.${number}`);
-    } catch (error) {
-      const revoked = hasApiReason(error, 'label-revoked');
-      if (!revoked || number === maxLabels) throw error;
-    }
-  }
-}
-
-/**
- * Returns `user.host`, which identifies the certificate in listings, limited to the characters valid in an
- * identity.
- */
-function defaultLabel(): string {
-  return `${userName()}.${hostname()}`.replaceAll(/[^A-Za-z0-9_.-]/g, '-').slice(0, maxLabelLength);
-}
-
-function userName(): string {
-  try {
-    return userInfo().username;
-  } catch {
-    // A user id without a name, as in containers.
-    return String(process.getuid?.() ?? 'user');
-  }
 }

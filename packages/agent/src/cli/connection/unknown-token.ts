@@ -11,9 +11,11 @@ import { apiSettings, type Environment } from './settings.ts';
 export function savedTokenHint(flags: Flags<ApiFlag>, env: Environment): string | undefined {
   if (flags.has('token') || env['NOMAD_TOKEN']) return undefined;
   const { saved } = apiSettings(flags, env, readContextIfValid);
-  if (saved?.tokenFile === undefined) return undefined;
+  if (!saved || (saved.tokenFile === undefined && !saved.isMachine)) return undefined;
   const { tokenFile, dataDir } = saved;
   if (dataDir !== '' && wasRemovedFromCluster(dataDirLayout(dataDir)))
-    return `This machine was removed from its cluster, which no longer knows the token saved in ${tokenFile}. Run "serai reset -data-dir=${dataDir}", and join it again.`;
+    return `This machine was removed from its cluster, which no longer knows its token. Run "serai reset -data-dir=${dataDir}", and join it again.`;
+  if (saved.isMachine)
+    return `This cluster does not know this machine's token. A running server replaces it within seconds, unless it was removed or revoked: run "serai up", or pass a token in -token or NOMAD_TOKEN.`;
   return `This cluster does not know the token saved in ${tokenFile}: it was deleted, for example with its machine, was rotated, has expired, or belongs to another cluster. Get new credentials with "serai context invite" on a server, or pass a token in -token or NOMAD_TOKEN.`;
 }

@@ -7,7 +7,8 @@ import { DecodeError, decode, list, str, struct } from '@serai/api';
 import { writeFileAtomic } from '#base';
 import { readContextFile } from './saved-context.ts';
 
-const fileName = 'servers.json';
+/** The name of the list's file in a context. */
+export const knownServersFile = 'servers.json';
 /** Maximum number of server addresses that the CLI context remembers. Further ones are ignored. */
 const maxServers = 16;
 /** How long the list stays fresh, in milliseconds. An empty list expires sooner, as more servers may be joining. */
@@ -31,7 +32,7 @@ const noServers: KnownServers = { others: [], atMs: 0 };
  */
 export function readKnownServers(directory: string): KnownServers {
   try {
-    const text = readContextFile(join(directory, fileName));
+    const text = readContextFile(join(directory, knownServersFile));
     const { others, at } = decode(StoredServers, JSON.parse(text ?? '{}'));
     const atMs = Date.parse(at);
     if (Number.isNaN(atMs)) return noServers;
@@ -45,7 +46,7 @@ export function readKnownServers(directory: string): KnownServers {
 /** Caches the list of servers that the CLI can fail over to, in the directory of its saved credentials. */
 export async function writeKnownServers(directory: string, { others, atMs }: KnownServers): Promise<void> {
   const stored = { others, at: new Date(atMs).toISOString() };
-  await writeFileAtomic(join(directory, fileName), `${JSON.stringify(stored, null, 2)}\n`);
+  await writeFileAtomic(join(directory, knownServersFile), `${JSON.stringify(stored, null, 2)}\n`);
 }
 
 /** Whether the CLI's cached list of failover servers is old enough to be fetched again. */

@@ -5,6 +5,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { makeDurableDirectory, type Secret, writeFileAtomic } from '#base';
+import { isLink } from './machine-context.ts';
 import { contextFiles } from './saved-context.ts';
 
 /**
@@ -16,6 +17,8 @@ export async function backUpContext(
   directory: string,
   next: { readonly token: Secret | undefined; readonly caFile: string },
 ): Promise<string | undefined> {
+  // A machine's own context has nothing to lose, and its token must stay off the disk.
+  if (isLink(join(directory, contextFiles.token))) return undefined;
   const read = (path: string): string => (existsSync(path) ? readFileSync(path, 'utf8').trim() : '');
   const token = read(join(directory, contextFiles.token));
   const ca = read(join(directory, contextFiles.ca));

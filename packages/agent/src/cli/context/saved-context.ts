@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// The CLI context that "serai up" saves for later commands: address, CA, certificate, key and token. It is one
+// The CLI context, which commands use by default: address, CA, certificate, key and token. It is one
 // directory, accessible only to its owner, with context.json and the files that it names.
 
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
@@ -43,6 +43,8 @@ export interface SavedContext {
   readonly tokenFile?: string;
   /** Data directory of the agent that issued the certificate, or '' if it is on another machine. */
   readonly dataDir: string;
+  /** Whether it only points to the credentials of the server in `dataDir`, which that server renews. */
+  readonly isMachine?: boolean;
   /** For a context from an invitation: the RPC `host:port` at which it renews its certificate. */
   readonly joinAddress?: string;
   /** Time after which the next command renews the certificate, in Unix milliseconds. */
@@ -168,6 +170,7 @@ export function parseContext(text: string, directory: string): SavedContext {
     clientCert: resolve(directory, word('client_cert')),
     clientKey: resolve(directory, word('client_key')),
     dataDir: word('data_dir'),
+    ...(fields['machine'] === true ? { isMachine: true } : {}),
     ...(fields['join_address'] === undefined ? {} : { joinAddress: word('join_address') }),
     renewAtMs: time('renew_after'),
     expiresMs: time('expires'),

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
-// ACL.Bootstrap creates the first management token, so it requires no token.
+// ACL.Bootstrap creates the first management token, so it requires no token, unless a server has reserved it.
 
 import { readFile } from 'node:fs/promises';
 import { ACL_Bootstrap, ACLToken, make } from '@serai/api';
 import { AppError } from '#base';
-import { aclTokenBySecretHash, bootstrapAcl, secretHash } from '#state';
+import { aclToken, aclTokenBySecretHash, bootstrapAcl, secretHash } from '#state';
 import type { Endpoint } from '../core/endpoint.ts';
 import { aclEndpoint } from './acl-endpoint.ts';
 import type { AclContext } from './context.ts';
@@ -14,7 +14,7 @@ const uuid = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
 
 /** Returns the ACL.Bootstrap endpoint, which creates the first management token. */
 export function aclBootstrapEndpoint(context: AclContext): Endpoint {
-  return aclEndpoint(context, ACL_Bootstrap, async ({ BootstrapSecret }) => {
+  return aclEndpoint(context, ACL_Bootstrap, async ({ BootstrapSecret }, { guard }) => {
     if (BootstrapSecret !== '' && !uuid.test(BootstrapSecret)) {
       throw new AppError('invalid', 'invalid acl token');
     }
@@ -45,7 +45,10 @@ export function aclBootstrapEndpoint(context: AclContext): Endpoint {
     };
     const row = { ...token, Hash: tokenContentHash(token) };
     const resetIndex = await readResetIndex(context);
-    const { index, result } = await writes.write('bootstrap ACLs', (tx) => bootstrapAcl(tx, row, resetIndex));
+    const isMachine = aclToken(store.snapshot(), guard.knownCaller?.id ?? '')?.ServerID !== undefined;
+    const { index, result } = await writes.write('bootstrap ACLs', (tx) =>
+      bootstrapAcl(tx, row, { resetIndex, isMachine }),
+    );
     log.info('acl bootstrapped', { accessor_id: row.AccessorID, reset: resetIndex > 0 });
     return { Tokens: result ? [toApiToken(result, secret)] : [], Index: index };
   });

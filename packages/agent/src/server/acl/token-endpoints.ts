@@ -119,7 +119,13 @@ function* stubs(
 }
 
 function stub(state: StateReader, row: AclTokenRow): ACLTokenListStub {
-  const { ExpirationTTL: _ttl, Issuers: _issuers, Login: _login, ...shown } = withoutTokenSecrets(row);
+  const {
+    ExpirationTTL: _ttl,
+    Issuers: _issuers,
+    Login: _login,
+    ServerID: _server,
+    ...shown
+  } = withoutTokenSecrets(row);
   return { ...shown, Roles: currentRoles(state, row) };
 }
 

@@ -8,10 +8,12 @@ import {
   type AclTokenRow,
   aclToken,
   addTokenSecret,
+  currentSchemaVersion,
   isTokenExpired,
   operatorToken,
   promoteTokenSecret,
   type StateReader,
+  schemaVersion,
   secretHash,
   type Tx,
 } from '#state';
@@ -21,7 +23,14 @@ import type { Args, Endpoint } from '../core/endpoint.ts';
 import { openGitSecrets, sealGitSecrets } from '../keyring/git-secrets.ts';
 import { aclEndpoint } from './acl-endpoint.ts';
 import type { AclContext } from './context.ts';
-import { currentRoles, sealedTokenSecret, sealForCreator, secretForCreator, toApiToken } from './token.ts';
+import {
+  currentRoles,
+  refuseMachineToken,
+  sealedTokenSecret,
+  sealForCreator,
+  secretForCreator,
+  toApiToken,
+} from './token.ts';
 
 /** How long a context's old secret works after a renewal, in milliseconds: as long as a web UI session lasts. */
 const renewalOverlapMs = 12 * 3_600_000;
@@ -36,6 +45,7 @@ export function tokenRotationEndpoints(context: Context): readonly Endpoint[] {
       const state = store.snapshot();
       const nowMs = clock.nowMs();
       const token = liveToken(state, args.AccessorID, nowMs);
+      refuseMachineToken(token);
       const losses = lossesOf(context, token, args);
       if (losses.length > 0 && !args.Force)
         throw new AppError('conflict', `${losses.join(' ')} To rotate it anyway, pass -force`);
@@ -118,21 +128,21 @@ const readBackTokens = (state: StateReader, { AccessorID }: AclTokenRow): AclTok
 /** Describes what would stop working because this caller can't give it the new secret. */
 function lossesOf({ store }: Context, token: AclTokenRow, args: Args<typeof ACL_RotateToken>): string[] {
   const state = store.snapshot();
+  const secrets = [token, ...(token.OtherSecrets ?? [])];
+  const isOwn = secrets.some(({ SecretHash }) => SecretHash === secretHash(args.AuthToken));
   const losses: string[] = [];
+  if (!isOwn && readBackTokens(state, token).length > 0)
+    losses.push(
+      'This token can read the secrets of the tokens that it created, which Terraform needs. That continues only if the token rotates itself.',
+    );
+
   const server = state
     .list('pkiHolders')
     .filter(({ Role, Revoked }) => Role === 'server' && Revoked === zeroTime)
     .find((holder) => operatorToken(state, holder) === token.AccessorID);
-  if (server && !args.UpdatesOperatorFile)
+  if (server && schemaVersion(state) < currentSchemaVersion && !args.UpdatesOperatorFile)
     losses.push(
-      `If server ${server.NodeName || server.Holder} has the file operator-token in its data directory, its CLI uses this token. Rotate it there, or else write the new secret to that file and run "serai up".`,
-    );
-
-  const secrets = [token, ...(token.OtherSecrets ?? [])];
-  const isOwn = secrets.some(({ SecretHash }) => SecretHash === secretHash(args.AuthToken));
-  if (!isOwn && readBackTokens(state, token).length > 0)
-    losses.push(
-      'This token can read the secrets of the tokens that it created, which Terraform needs. That continues only if the token rotates itself.',
+      `The CLI on server ${server.NodeName || server.Holder} may use this token until all servers are upgraded. Finish the upgrade first.`,
     );
   return losses;
 }

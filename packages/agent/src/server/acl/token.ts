@@ -60,6 +60,7 @@ export function admitToken(
   if (token.AccessorID !== '' && !existing) {
     throw new AppError('invalid', `cannot find token ${token.AccessorID}`);
   }
+  if (existing) refuseMachineToken(existing);
   const errors = [...validateAclToken(token)];
   if (existing) errors.push(...changesOf(token, existing));
   const { clock, random, options } = dependencies;
@@ -95,6 +96,15 @@ export function admitToken(
     ...sealedTokenSecret(made, dependencies),
   };
   return { row: { ...row, Hash: tokenContentHash(row) }, secret: made.secret };
+}
+
+/** @throws AppError `invalid` for a machine token, which only its server changes */
+export function refuseMachineToken({ ServerID, Name }: AclTokenRow): void {
+  if (ServerID === undefined) return;
+  throw new AppError(
+    'invalid',
+    `the token ${JSON.stringify(Name)} belongs to its server, which rotates it by itself. To end its secret now, delete it: the server then makes a new one`,
+  );
 }
 
 /**
@@ -180,7 +190,10 @@ function expiryErrors(
 }
 
 /** Converts a stored ACL token to its API form. Pass `secret` only if the caller already has it or just created it. */
-export function toApiToken({ Issuers: _issuers, Login: _login, ...row }: AclTokenRow, secret = ''): ACLToken {
+export function toApiToken(
+  { Issuers: _issuers, Login: _login, ServerID: _server, ...row }: AclTokenRow,
+  secret = '',
+): ACLToken {
   return { ...withoutTokenSecrets(row), SecretID: secret };
 }
 

@@ -9,6 +9,8 @@ import {
   deleteReferenced,
   findCertSubject,
   isHolderRevoked,
+  machineTokenId,
+  operatorToken,
   revokeCertSubject,
   revokeUnknownHolder,
   type StateReader,
@@ -94,6 +96,22 @@ function effectOnVolume(state: StateReader, { ID, Namespace, Name }: HostVolume)
     : `keeps ${volume}, so its jobs wait until the machine joins again. To give up its data: serai volume delete -type host -force -namespace ${Namespace} ${ID}`;
 }
 
+/** A server's machine token, and the token that it got by joining up to 0.6.0. */
+const tokensOf = (state: StateReader, serverId: string): string[] =>
+  [machineTokenId(serverId), serverId].filter((id) => aclToken(state, id));
+
+function effectsOnTokens(state: StateReader, serverId: string): string[] {
+  const own = tokensOf(state, serverId);
+  const effects = own.length > 0 ? ['deletes the management token of its CLI'] : [];
+  const holder = findCertSubject(state, 'server', serverId);
+  const former = holder && operatorToken(state, holder);
+  if (former && !own.includes(former))
+    effects.push(
+      `keeps the bootstrap token, which Serai 0.6.0 may have stored on its disk. Replace it with "serai acl token rotate ${former}"`,
+    );
+  return effects;
+}
+
 function effectsOf({ store, servers }: MachineContext, { serverId, nodeId }: Machine): string[] {
   const state = store.snapshot();
   const node = state.node(nodeId ?? '');
@@ -110,7 +128,7 @@ function effectsOf({ store, servers }: MachineContext, { serverId, nodeId }: Mac
     ...(ingressNodeDenial(state, node)
       ? []
       : ['cuts off its ingress: take its address out of your DNS records and load balancers']),
-    ...(aclToken(state, serverId ?? '') ? ['deletes the management token of its CLI'] : []),
+    ...(serverId === undefined ? [] : effectsOnTokens(state, serverId)),
     ...abandonedVolumes(state, nodeId).map((volume) => effectOnVolume(state, volume)),
   ];
 }
@@ -137,8 +155,8 @@ function deleteRecords(
 ): void {
   const why = { at: stamp.nowIso, reason: 'machine removed' };
   if (serverId !== undefined) {
+    for (const name of tokensOf(tx, serverId)) deleteReferenced(tx, { kind: 'token', name });
     revokeCertSubject(tx, 'server', serverId, why);
-    if (aclToken(tx, serverId)) deleteReferenced(tx, { kind: 'token', name: serverId });
   }
   if (nodeId === undefined) return;
   // Even without a certificate, this records that the node is gone for good, so that its volumes can be adopted.

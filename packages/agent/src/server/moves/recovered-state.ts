@@ -1,22 +1,18 @@
 // SPDX-License-Identifier: MPL-2.0
 // Prepares a backup of the state for a new machine: the old machines are lost, and nothing waits for them.
 
-import { ACLToken, type BackupEntry, make, type Node } from '@serai/api';
+import { type BackupEntry, make, type Node } from '@serai/api';
 import { recoveryKeyId } from '#backup';
 import { AppError, type Secret } from '#base';
 import { isClientTerminal } from '#model';
 import type { Sealer } from '#secrets';
 import {
-  aclBootstrap,
   backupSettings,
-  bootstrapAcl,
   deleteNodes,
   markExposureGap,
   recordNewGossipKey,
-  restoreTokenName,
   revokeCertSubject,
   rewrapRootKey,
-  secretHash,
   type Tx,
   updateBackupSettings,
   updateBackupSource,
@@ -37,8 +33,6 @@ export interface Recovery extends TargetSecrets {
   readonly epoch: number;
   /** The names of the nodes that still run. */
   readonly surviving: readonly string[];
-  /** The secret of a new management token. */
-  readonly token: Secret;
   /** Each root key, wrapped with the new server's sealing key. */
   readonly wrapped: ReadonlyMap<string, Readonly<Record<string, string>>>;
   readonly sealer: Sealer;
@@ -62,7 +56,7 @@ export function adoptRecoveredState(tx: Tx, recovery: Recovery, stamp: Stamp): N
     rewrapRootKey(tx, id, { Wrapped, SealingKeyMs: stamp.nowNs / 1e6 });
   const lost = nodes.filter(({ Name }) => !surviving.includes(Name));
   removeNodes(tx, lost, stamp);
-  replaceCredentials(tx, recovery, stamp);
+  replaceCredentials(tx, stamp);
   adoptTarget(tx, recovery, stamp);
   dropOperations(tx);
   markExposureGap(tx);
@@ -84,20 +78,11 @@ export function adoptRecoveredState(tx: Tx, recovery: Recovery, stamp: Stamp): N
   return lost;
 }
 
-/** Revokes the lost servers' certificates, records a new gossip key, and adds the new management token. */
-function replaceCredentials(tx: Tx, recovery: Recovery, stamp: Stamp): void {
+/** Revokes the lost servers' certificates and machine tokens, and records a new gossip key. */
+function replaceCredentials(tx: Tx, stamp: Stamp): void {
   for (const { Role, Holder } of [...tx.list('pkiHolders', { prefix: 'server/' })])
     revokeCertSubject(tx, Role, Holder, { at: stamp.nowIso, reason: 'lost before a restore' });
   recordNewGossipKey(tx, stamp.nowNs);
-
-  const { SecretID: _, ...token } = make(ACLToken, {
-    AccessorID: stamp.uuid(),
-    Name: restoreTokenName,
-    Type: 'management',
-    CreateTime: stamp.nowIso,
-  });
-  const SecretHash = secretHash(recovery.token.reveal());
-  bootstrapAcl(tx, { ...token, SecretHash }, aclBootstrap(tx)?.ResetIndex ?? 0);
 }
 
 /** Makes the target that was restored from this cluster's own, and postpones its first backup. */

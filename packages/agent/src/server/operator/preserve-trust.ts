@@ -21,6 +21,7 @@ import {
   recordAllocExposure,
   recordExposure,
   recordTokenExposure,
+  reserveAclBootstrap,
   rootKeys,
   type StateReader,
   type Tx,
@@ -47,6 +48,7 @@ export function preserveTrust(restored: Tx, current: StateReader): void {
     if (now && isBeingDeleted(now)) markVolumeDeletion(restored, withOverdueDeletion(now));
     else if (isBeingDeleted(volume)) unmarkVolumeDeletion(restored, volume);
   }
+  preserveMachineTokens(restored, current);
   markExposureGap(restored);
   if (clusterId(current) === undefined || clusterId(current) !== clusterId(restored)) return;
   if (hasRotatedCa(restored, current)) {
@@ -64,6 +66,16 @@ export function preserveTrust(restored: Tx, current: StateReader): void {
   preserveDeletedTokens(restored, current);
   preserveBackups(restored, current);
   preserveRootKeys(restored, current);
+}
+
+/** A snapshot of any cluster changes neither which servers run, nor the secrets in their memory. */
+function preserveMachineTokens(restored: Tx, current: StateReader): void {
+  for (const { AccessorID, ServerID } of [...restored.list('aclTokens')])
+    if (ServerID) restored.delete('aclTokens', AccessorID);
+  for (const token of current.list('aclTokens').filter(({ ServerID }) => ServerID)) {
+    restored.put('aclTokens', token);
+    reserveAclBootstrap(restored);
+  }
 }
 
 /** A snapshot changes neither the backup target nor the nodes' disks, so the records of what these hold stay current. */

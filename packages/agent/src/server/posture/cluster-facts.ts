@@ -25,7 +25,8 @@ type OfState = Omit<ClusterFacts, 'agents' | 'silent' | 'region' | 'nowMs'>;
 /** Collects the tokens, policies, jobs, nodes and key ages that the security audit inspects. */
 export function auditInputFromState(state: StateReader): OfState {
   return {
-    tokens: [...state.list('aclTokens')],
+    // A machine token is on no disk, and rotates by itself.
+    tokens: [...state.list('aclTokens').filter(({ ServerID }) => !ServerID)],
     serverIds: [...state.list('pkiHolders')]
       .filter(({ Role }) => Role === 'server')
       .map(({ Holder }) => Holder),

@@ -16,6 +16,7 @@ import {
   isCatalogTokenExpired,
   isTokenExpired,
   liveCertSubjects,
+  machineSecretAgeMs,
   meshAuthorityKey,
   rootKeys,
   type StateReader,
@@ -123,7 +124,14 @@ function* tokens(state: StateReader, nowMs: number): Generator<Credential> {
       sinceMs: Date.parse(RotateTime ?? CreateTime),
       command: tokenRotationAdvice(token, invited),
     };
-    if (RotatesOnRenewal)
+    if (token.ServerID)
+      yield {
+        kind: 'Machine tokens',
+        nextMs: common.sinceMs + machineSecretAgeMs,
+        sinceMs: common.sinceMs,
+        command: `serai acl token delete ${AccessorID}`,
+      };
+    else if (RotatesOnRenewal)
       yield {
         kind: 'Self-rotating tokens',
         nextMs: renewals.get(AccessorID),

@@ -11,6 +11,7 @@ import {
   ingressNodeAttribute,
   ingressOrderKeyName,
   isExposureComplete,
+  machineTokenId,
   mergeExposures,
   meshAuthorityKey,
   operatorToken,
@@ -109,13 +110,13 @@ const missingHistory =
 
 /** The secrets in the state that only an operator can replace. */
 function storedSecrets(state: StateReader, server: CertSubjectRow): string[] {
-  const onDisk = operatorToken(state, server) ?? '';
+  const held = [machineTokenId(server.Holder), operatorToken(state, server)];
   const sealedTokens = [
     ...state
       .list('aclTokens')
       .filter(
         ({ SealedSecret, CreatorSecret, Issuers }) =>
-          SealedSecret || (CreatorSecret && Issuers?.includes(onDisk)),
+          SealedSecret || (CreatorSecret && Issuers?.some((id) => held.includes(id))),
       ),
     ...state.list('catalogTokens').filter(({ SealedSecret }) => SealedSecret),
   ];

@@ -7,6 +7,7 @@ import {
   activeCa,
   type CertSubjectRow,
   deleteReferenced,
+  machineTokenId,
   operatorToken,
   rootKeys,
   type StateReader,
@@ -71,11 +72,10 @@ async function deleteStoredTokens(
   if (first === run.args.Spared)
     throw new AppError(
       'conflict',
-      'your token is the one in operator-token on that machine. Create another with "serai acl token create -type=management", and run this command again with it in NOMAD_TOKEN',
+      'your token is the one that operator-token held on that machine. Create another with "serai acl token create -type=management", and run this command again with it in NOMAD_TOKEN',
     );
-  const ids = [first ?? '', ...[...state.list('gitSources')].map(({ AccessorID }) => AccessorID)].filter(
-    Boolean,
-  );
+  const ofSources = [...state.list('gitSources')].map(({ AccessorID }) => AccessorID);
+  const ids = [machineTokenId(holder.Holder), ...(first ? [first] : []), ...ofSources];
   await writes.write('delete ACL tokens', (tx) => {
     for (const name of ids) deleteReferenced(tx, { kind: 'token', name });
   });
@@ -128,7 +128,7 @@ export const steps: Readonly<Record<string, Step>> = {
     },
   },
   tokens: {
-    description: 'Delete the ACL tokens that it stored: its operator-token and those of Git sources',
+    description: 'Delete the ACL tokens that it stored: its own and those of Git sources',
     run: deleteStoredTokens,
   },
   gossip: {

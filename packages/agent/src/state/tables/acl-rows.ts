@@ -29,6 +29,8 @@ export interface AclTokenRow extends Omit<ACLToken, 'SecretID'>, Issued {
   readonly OtherSecrets?: readonly OtherTokenSecret[];
   /** Set if the token's invited context rotates it whenever it renews its certificate. */
   readonly RotatesOnRenewal?: true;
+  /** For a machine token: the ID of its server. */
+  readonly ServerID?: string;
 }
 
 /** A secret that works beside a token's current one. */
@@ -74,6 +76,10 @@ export interface SessionRow {
 export interface AclBootstrap {
   /** The index of the latest bootstrap. Writing it to the reset file allows another. */
   readonly ResetIndex: number;
+  /** Set while the first bootstrap is left to a server's machine token. */
+  readonly IsReserved?: true;
+  /** Set for good in such a cluster. None of its bootstrap tokens was written to a server's disk. */
+  readonly WasReserved?: true;
   readonly CreateIndex: number;
   readonly ModifyIndex: number;
 }

@@ -16,6 +16,8 @@ export const command = defineCommand({
 Creates the initial management token of a cluster that has acl { enabled = true }. The token has full access. Its
 secret is shown only once, so store it securely.
 
+In a cluster from "serai up", run it on a server, as the user who started that server. Nobody else may.
+
 To choose the secret, pass the path of a file that contains a UUID, or "-" for standard input.
 
 A cluster can be bootstrapped only once. To reset it, write the reset index from the error message to the file

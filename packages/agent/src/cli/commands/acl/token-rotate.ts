@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { ApiError, maxTokenOverlapMs, routes } from '@serai/api';
+import { maxTokenOverlapMs, routes, unlessStatus } from '@serai/api';
 import { AppError, Secret, UsageError } from '#base';
-import { dataDirLayout } from '#bootstrap';
 import { defineCommand } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
@@ -27,7 +26,7 @@ Replaces a token's secret, and prints the new one. The accessor ID, the permissi
 and its web UI sessions stop working, unless you pass -overlap. This needs a management token. Pass "self" to rotate
 your own.
 
-If this machine's CLI context or operator-token file holds the token, it gets the new secret. The old secret expires
+If this machine's CLI context holds the token, it gets the new secret. The old secret expires
 only after that, so an interrupted rotation locks nobody out: run it again.`,
   flags: {
     overlap: {
@@ -36,7 +35,7 @@ only after that, so an interrupted rotation locks nobody out: run it again.`,
     },
     force: {
       kind: 'bool',
-      help: "Rotate it although another server's CLI or Terraform depends on the old secret.",
+      help: "Rotate it although Terraform, or a server's CLI during an upgrade, depends on the old secret.",
     },
     ...guardFlags,
     ...dataFlags,
@@ -60,10 +59,9 @@ only after that, so an interrupted rotation locks nobody out: run it again.`,
         flags.bool('yes'),
         '-overlap=0s, or keep it working for a time with -overlap=1h',
       );
-    const operatorFile = saved?.dataDir ? dataDirLayout(saved.dataDir).operatorTokenFile : undefined;
-    const files = await filesWithToken(api, accessor, [operatorFile, saved?.tokenFile]);
+    const file = await fileWithToken(api, accessor, saved?.tokenFile);
 
-    const query = { force: flags.bool('force'), operator_file: files.has(operatorFile ?? '') };
+    const query = { force: flags.bool('force') };
     const {
       Warnings,
       RotateTime: _,
@@ -74,7 +72,8 @@ only after that, so an interrupted rotation locks nobody out: run it again.`,
     );
     await confirmNamedLoss(context, Warnings ?? [], flags.bool('yes') || flags.bool('force'));
 
-    for (const [path, old] of files) {
+    if (file) {
+      const { path, old } = file;
       await withTokenLock(path, clock, async () => {
         if (!(await replaceSavedToken(path, old, new Secret(token.SecretID))))
           throw new AppError('conflict', `another command has changed ${path} meanwhile: try again`);
@@ -104,22 +103,14 @@ async function accessorOf(api: Api, argument: string): Promise<{ accessor: strin
   return { accessor, isOwn: accessor === own.AccessorID };
 }
 
-/** Returns those of the files that hold a secret of this token, with their content. */
-async function filesWithToken(
+/** Returns a file with its content, if that is a secret of this token. */
+async function fileWithToken(
   { client }: Api,
   accessor: string,
-  paths: readonly (string | undefined)[],
-): Promise<ReadonlyMap<string, Secret>> {
-  const files = new Map<string, Secret>();
-  for (const path of paths) {
-    const token = path && readContextFile(path)?.trim();
-    if (!token) continue;
-    try {
-      const { AccessorID } = await client.with({ token }).value(routes.aclTokens.self, {});
-      if (AccessorID === accessor) files.set(path, new Secret(token));
-    } catch (error) {
-      if (!(error instanceof ApiError && [403, 404].includes(error.status))) throw error;
-    }
-  }
-  return files;
+  path: string | undefined,
+): Promise<{ readonly path: string; readonly old: Secret } | undefined> {
+  const token = path && readContextFile(path)?.trim();
+  if (!path || !token) return undefined;
+  const own = await unlessStatus([403, 404], client.with({ token }).value(routes.aclTokens.self, {}));
+  return own?.AccessorID === accessor ? { path, old: new Secret(token) } : undefined;
 }

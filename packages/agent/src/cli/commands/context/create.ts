@@ -7,7 +7,7 @@ import { compileConfig, loadConfig, systemNetwork } from '#config';
 import { saveAgentContext } from '../../agent/save-context.ts';
 import { type CommandContext, defineCommand } from '../../command.ts';
 import type { Flags } from '../../flags.ts';
-import { agentFlags, agentFlagValues, contextCreateCommand } from '../agent.ts';
+import { agentFlags, agentFlagValues } from '../agent.ts';
 
 /** The `serai context create` command. */
 export const command = defineCommand({
@@ -17,9 +17,9 @@ Configures the CLI to connect to the server on this machine. Use it for a server
 certificates come from the built-in CA (tls.auto or auto_encrypt). Pass the same options as to the agent, such as
 -config=/etc/nomad.d.
 
-It issues a CLI certificate and, with ACLs, bootstraps the initial token. Both are saved in ~/.config/serai, or in
-SERAI_CONTEXT. If ACLs are already bootstrapped, set NOMAD_TOKEN to a management token. "serai up" does all of this
-automatically.`,
+The context, in ~/.config/serai or SERAI_CONTEXT, points to the server's certificate and, with ACLs, to its machine
+token, which the running server then keeps in memory. From then on, only that token can run "serai acl bootstrap".
+"serai up" does all of this automatically.`,
   flags: agentFlags,
   usesApi: false,
   flagsAnywhere: true,
@@ -39,8 +39,7 @@ automatically.`,
       throw new UsageError(
         `no server has started with this configuration yet: ${agent.files.caCert} does not exist. Start it ("serai agent" with the same options), then run this command again`,
       );
-    const again = contextCreateCommand(flags);
-    const directory = await saveAgentContext(context, dataDirLayout(config.dataDir), agent, again);
+    const directory = await saveAgentContext(context, dataDirLayout(config.dataDir), agent, 'create');
     if (directory === undefined) return 1;
     context.ui.output(`Commands now go to ${agent.address}: ${directory}/context.json`);
     return 0;

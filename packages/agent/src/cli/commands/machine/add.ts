@@ -141,8 +141,6 @@ async function connectedCluster(
 /** Gives this CLI a context with a management token of its own. */
 async function connectCli(context: CommandContext, { host, facts }: Machine): Promise<void> {
   const { ui, clock } = context;
-  ui.output(`==> Copy ${facts.agent?.dataDir}/operator-token on ${host.name} to your password manager`);
-
   const { servers } = await clusterOverSsh(context, host).members();
   const own = splitHostPort(servers.find(({ ID }) => ID === facts.agent?.serverId)?.Address ?? '');
   const rpcPort = own?.port ?? 0;

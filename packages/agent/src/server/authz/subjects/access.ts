@@ -32,6 +32,7 @@ import {
   aclToken,
   aclTokenBySecretHash,
   affectedBy,
+  machineTokenId,
   type Referenced,
   type StateReader,
   secretHash,
@@ -272,6 +273,10 @@ export const accessDescribers: readonly (readonly [string, Describer])[] = [
     return { ...admission({ ...token, NodeName: args.NodeName }), effects };
   }),
   describer(ServerJoin_OperatorToken, (facts) => ({
-    effects: creation(aclToken(facts.after, facts.args.ServerID), `for server ${facts.args.Name}`, facts),
+    effects: creation(
+      aclToken(facts.after, machineTokenId(facts.args.ServerID)),
+      `for server ${facts.args.Name}`,
+      facts,
+    ),
   })),
 ];

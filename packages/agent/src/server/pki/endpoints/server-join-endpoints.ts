@@ -21,7 +21,14 @@ import {
 import { AppError } from '#base';
 import { hasRole } from '#pki';
 import type { RpcContext } from '#rpc';
-import { clusterMetadata, findCertSubject, upsertAclTokens } from '#state';
+import {
+  clusterMetadata,
+  findCertSubject,
+  isHolderRevoked,
+  machineTokenId,
+  putMachineToken,
+  reserveAclBootstrap,
+} from '#state';
 import { admitToken } from '../../acl/token.ts';
 import { ownEtcd } from '../../cluster/etcd-upgrade.ts';
 import { withOriginalCaller } from '../../cluster/forwarding.ts';
@@ -68,7 +75,7 @@ export function serverJoinEndpoints(context: PkiContext): readonly Endpoint[] {
       mustBeServer(context, rpc);
       return ownEtcd(context, Version);
     }),
-    endpoint(ServerJoin_OperatorToken, (args, rpc) => registerOperatorToken(context, args, rpc)),
+    endpoint(ServerJoin_OperatorToken, (args, rpc) => registerMachineToken(context, args, rpc)),
     endpoint(ServerJoin_Reset, (args, rpc) => recordReset(context, args, rpc)),
     endpoint(ServerJoin_Renew, (args, rpc) => unpack(Pki_Renew, args, rpc)),
     endpoint(ServerJoin_Claim, (args, rpc) => unpack(Join_Claim, args, rpc)),
@@ -122,10 +129,10 @@ async function joinState(
 }
 
 /**
- * Stores the management token of a server's CLI. A server holds every key of the cluster, so the token gives its machine
- * nothing new. Its accessor ID is the server's ID, by which it is deleted with the machine.
+ * Stores a server's machine token, or its next secret. A server holds every key of the cluster, so the token gives its
+ * machine nothing new.
  */
-async function registerOperatorToken(
+async function registerMachineToken(
   context: PkiContext,
   { ServerID, Name, SecretHash }: Args<typeof ServerJoin_OperatorToken>,
   rpc: ServerCall,
@@ -133,14 +140,22 @@ async function registerOperatorToken(
   mustComeFrom(context, ServerID, rpc);
   if (!context.options.acl.enabled) throw new AppError('invalid', 'ACL support disabled');
   if (SecretHash === '') throw new AppError('invalid', 'missing hash of the secret');
-  const state = context.store.snapshot();
-  const token = make(ACLToken, { Name: `Operator of server ${Name}`, Type: 'management' });
-  const { SealedSecret: _, ...row } = admitToken(token, { at: 0, state }, context).row;
-  // Whoever admitted the server has issued this token too.
-  const { Issuers } = findCertSubject(state, 'server', ServerID) ?? {};
-  const { index } = await context.writes.write('register operator token', (tx) =>
-    upsertAclTokens(tx, [{ ...row, ...(Issuers && { Issuers }), AccessorID: ServerID, SecretHash }]),
-  );
+  const { region, acl } = context.options;
+  // Only the authoritative region has global tokens.
+  const Global = (acl.authoritativeRegion || region) === region;
+  const token = make(ACLToken, { Name: `Machine ${Name}`, Type: 'management', Global });
+  const { SealedSecret: _, ...row } = admitToken(
+    token,
+    { at: 0, state: context.store.snapshot() },
+    context,
+  ).row;
+  const nowMs = context.clock.nowMs();
+  const { index } = await context.writes.write('register machine token', (tx) => {
+    if (isHolderRevoked(tx, 'server', ServerID))
+      throw new AppError('denied', 'the certificate of this server is revoked');
+    reserveAclBootstrap(tx);
+    putMachineToken(tx, { ...row, AccessorID: machineTokenId(ServerID), ServerID, SecretHash }, nowMs);
+  });
   return { Index: index };
 }
 

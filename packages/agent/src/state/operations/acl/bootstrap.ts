@@ -15,12 +15,37 @@ import { type NewAclToken, upsertAclTokens } from './token.ts';
 export const aclBootstrap = (state: StateReader): AclBootstrap | undefined =>
   state.get('aclBootstrap', aclBootstrapKey);
 
-/**
- * Stores the first management token. `resetIndex` is the index that the operator wrote to the reset file, or 0 if there
- * is none.
- */
-export function bootstrapAcl(tx: Tx, token: NewAclToken, resetIndex: number): AclTokenRow | undefined {
+/** Leaves the first bootstrap to a machine token, unless it is done. Otherwise anyone could take over the cluster. */
+export function reserveAclBootstrap(tx: Tx): void {
+  if (aclBootstrap(tx)) return;
+  resetExposure(tx, allUsersExposure);
+  tx.put('aclBootstrap', {
+    ResetIndex: tx.index,
+    IsReserved: true,
+    WasReserved: true,
+    CreateIndex: tx.index,
+    ModifyIndex: tx.index,
+  });
+}
+
+/** What entitles a caller to a bootstrap. */
+interface BootstrapClaim {
+  /** The index that the operator wrote to the reset file, or 0 if there is none. */
+  readonly resetIndex: number;
+  /** Whether the caller has a machine token. */
+  readonly isMachine?: boolean;
+}
+
+/** Stores the first management token. */
+export function bootstrapAcl(tx: Tx, token: NewAclToken, claim: BootstrapClaim): AclTokenRow | undefined {
   const done = aclBootstrap(tx);
+  const resetIndex = done?.IsReserved && claim.isMachine ? done.ResetIndex : claim.resetIndex;
+  if (done?.IsReserved && resetIndex === 0) {
+    throw new AppError(
+      'denied',
+      'Permission denied: only a server\'s own machine can bootstrap this cluster. Run "serai acl bootstrap" there, as the user who ran "serai up"',
+    );
+  }
   if (done && resetIndex === 0) {
     throw new AppError('invalid', `ACL bootstrap already done (reset index: ${done.ResetIndex})`);
   }
@@ -35,24 +60,31 @@ export function bootstrapAcl(tx: Tx, token: NewAclToken, resetIndex: number): Ac
   if (!aclBootstrap(tx)) resetExposure(tx, allUsersExposure);
   tx.put('aclBootstrap', {
     ResetIndex: tx.index,
+    ...(done?.WasReserved && { WasReserved: true }),
     CreateIndex: done?.CreateIndex ?? tx.index,
     ModifyIndex: tx.index,
   });
   return upsertAclTokens(tx, [token])[0];
 }
 
-/** Name of the token with which `serai restore` bootstraps the ACLs again. Nothing else in the state marks it. */
-export const restoreTokenName = 'Restore Token';
+/** Name of the token with which `serai restore` bootstrapped the ACLs again up to 0.6.0. Nothing else marks it. */
+const restoreTokenName = 'Restore Token';
 
-/** The token in a server's `operator-token`: its own if it joined, or else that with which it created or restored the cluster. */
+/**
+ * The token that a server had in its file `operator-token` up to 0.6.0, and that its disk may still hold: its own if it
+ * joined, or else that with which it created or restored the cluster.
+ */
 export function operatorToken(
   state: StateReader,
   { CreateIndex, Holder }: CertSubjectRow,
 ): string | undefined {
   if (state.get('aclTokens', Holder)) return Holder;
-  const { CreateIndex: first = 0, ResetIndex: last = 0 } = aclBootstrap(state) ?? {};
+  const { CreateIndex: first = 0, ResetIndex: last = 0, WasReserved } = aclBootstrap(state) ?? {};
+  if (WasReserved) return undefined;
   const tokenAt = (index: number) =>
-    state.list('aclTokens').find((token) => token.CreateIndex === index && token.Type === 'management');
+    state
+      .list('aclTokens')
+      .find((token) => token.CreateIndex === index && token.Type === 'management' && !token.ServerID);
   const latest = tokenAt(last);
   if (latest?.Name !== restoreTokenName) return CreateIndex > last ? undefined : latest?.AccessorID;
   if (CreateIndex <= first) return tokenAt(first)?.AccessorID;

@@ -7,6 +7,7 @@ import type { StateReader } from '../../reader.ts';
 import { certSubjectKey } from '../../tables/keys.ts';
 import type { CertSubjectRow, PkiCertificateRow } from '../../tables/pki-rows.ts';
 import type { Tx } from '../../tx.ts';
+import { deleteMachineToken } from '../acl/machine-token.ts';
 import { certificatesOf, findCertSubject } from './certificate.ts';
 
 /**
@@ -40,6 +41,7 @@ export function revokeSerial(tx: Tx, serial: string, why: Revocation): string[] 
   const holder = findCertSubject(tx, certificate.Role, certificate.Holder);
   if (holder && holder.KeyID === certificate.KeyID) {
     tx.put('pkiHolders', { ...holder, KeyID: '', ModifyIndex: tx.index });
+    deleteMachineToken(tx, holder.Role, holder.Holder);
   }
   return [serial];
 }
@@ -51,6 +53,7 @@ export function revokeSerial(tx: Tx, serial: string, why: Revocation): string[] 
 export function revokeCertSubject(tx: Tx, role: string, holder: string, why: Revocation): string[] {
   const open = certificatesOf(tx, role, holder).filter(({ Revoked }) => Revoked === zeroTime);
   for (const certificate of open) markCertificate(tx, certificate, why);
+  deleteMachineToken(tx, role, holder);
   const known = findCertSubject(tx, role, holder);
   if (known?.Revoked === zeroTime) {
     tx.put('pkiHolders', {

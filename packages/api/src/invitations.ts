@@ -3,6 +3,7 @@
 
 import { type ApiClient, unlessStatus } from './client/index.ts';
 import { ACLPolicy } from './objects/acl.ts';
+import type { ServerAddresses } from './objects/machine.ts';
 import { routes } from './routes/index.ts';
 import { make } from './schema.ts';
 
@@ -63,4 +64,25 @@ export function contextJoinCommand(
   if (region !== 'global') words.push(`-region=${region}`);
   if (namespace !== 'default') words.push(`-namespace=${namespace}`);
   return `${words.join(' ')} ${token}@${server}`;
+}
+
+/**
+ * Returns the RPC address for an invitation: the server's host that the inviter uses, or else an address for operators,
+ * or else the leader's.
+ */
+export async function invitationAddress(client: ApiClient, usedHost: string): Promise<string> {
+  const leader = await client.value(routes.status.leader, {});
+  // The previous release lacks this.
+  const servers = (await unlessStatus([404, 501], client.value(routes.machine.serverAddresses, {}))) ?? [];
+  const at = (host: string, { Address }: ServerAddresses): string =>
+    (host.includes(':') ? `[${host}]` : host) + Address.slice(Address.lastIndexOf(':'));
+
+  const host = usedHost.replace(/^\[|\]$/g, '');
+  const used = servers.find(
+    (each) =>
+      at(host, each) === each.Address || [each.OperatorHost, ...(each.OtherHosts ?? [])].includes(host),
+  );
+  if (used && host !== '') return at(host, used);
+  const known = servers.find(({ OperatorHost }) => OperatorHost !== '');
+  return known ? at(known.OperatorHost, known) : leader;
 }

@@ -40,27 +40,21 @@ interface ResetContext {
 }
 
 /**
- * Stops the tasks that an agent has left, and deletes its identity and state. Returns the dynamic host volumes.
+ * Stops the tasks that an agent has left, and deletes its identity and state.
  * @throws AppError `conflict` if an agent is running there
  */
-export async function resetDataDirectory(
-  context: ResetContext,
-): Promise<readonly { readonly name: string; readonly path: string }[]> {
+export async function resetDataDirectory(context: ResetContext): Promise<void> {
   const { dataDir } = context;
   const lock = await DirectoryLock.acquire(nodeDisk, dataDir);
   try {
     const record = join(dataDir, 'client', 'host-volumes.json');
-    const volumes = (await readDynamicVolumes(record)).map(({ order, made }) => ({
-      name: `${order.VolumeNamespace}/${order.Name}`,
-      path: made.path,
-    }));
-    const kept = [record, ...context.staticVolumes, ...volumes.map(({ path }) => path)].map(realPath);
+    const volumes = (await readDynamicVolumes(record)).map(({ made }) => made.path);
+    const kept = [record, ...context.staticVolumes, ...volumes].map(realPath);
     await stopOrphanedTasks(context, { isFinal: true });
     await keepEvidence(context);
     await deleteMachineSecret(dataDir);
     for (const name of stateDirectories) await deleteDirectory(realPath(join(dataDir, name)), kept, context);
     for (const name of stateFiles) await new SafeDir(dataDir).remove(name, { recursive: true });
-    return volumes;
   } finally {
     lock.release();
   }

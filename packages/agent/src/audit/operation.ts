@@ -73,7 +73,7 @@ const methodsWithVariants: Readonly<Record<string, (args: Fields) => string>> = 
 const kindsOfWrites: readonly (readonly [AuditKind, RegExp])[] = [
   // These only keep something alive, or prepare a later call.
   ['read', /^(variable\.renew-lock|session\.renew|coordinate\.update|mesh\.initialize-ca)$/],
-  ['read', /^(login\.oidc-auth-url|join\.(check|dial-back|turn)|server-join\.state)$/],
+  ['read', /^(login\.oidc-auth-url|join\.(check|dial-back|turn)|server-join\.(state|hosts))$/],
   ['read', /^consul\.(session\.renew|coordinate|agent\.check\.(pass|warn|fail|update)|agent\.connect)\./],
   // Agents repeat here what their own API has recorded, and what their checks find.
   ['read', /^catalog\.(register|deregister)$/],

@@ -303,6 +303,7 @@ export const commandList: Readonly<Record<string, Group | string | readonly [str
   'machine add': ['Set up machines over SSH, as a new cluster or in this one', () => import('./commands/machine/add.ts')],
   'machine list': ['List the machines, their versions and pending reboots', () => import('./commands/machine/list.ts')],
   'machine reboot': ['Drain and reboot machines, one at a time', () => import('./commands/machine/reboot.ts')],
+  'machine remove': ['Move the work off a machine, and take it out of the cluster', () => import('./commands/machine/remove.ts')],
   'machine upgrade': ['Upgrade machines over SSH, one at a time', () => import('./commands/machine/upgrade.ts')],
   mesh: group('Control and inspect mTLS between services', () => import('./commands/mesh/intentions.ts')),
   'mesh allow': 'Allow one mesh service to call another',

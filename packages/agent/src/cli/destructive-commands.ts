@@ -64,6 +64,7 @@ export const destructiveCommands: Readonly<Record<string, Loss | 'computed'>> = 
   'machine reboot': 'computed',
   'mesh ca rotate': wide('drops the old roots, and closes all mesh connections', 'force'),
   'mesh remove': named('deletes the intention'),
+  'machine remove': 'computed',
   'namespace apply': 'computed',
   'namespace delete': 'computed',
   'node drain': 'computed',

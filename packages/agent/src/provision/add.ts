@@ -7,11 +7,12 @@ import { poll, retry, shellQuote, UsageError } from '#base';
 import { chooseAddress, privateNetworkWarnings, probe, targetsOf } from './addresses.ts';
 import type { Cluster, Machine, Members, Session } from './dependencies.ts';
 import { runDetached } from './detached.ts';
-import { type AgentFacts, certificatesIn, installProblems, unknownAgentProblem } from './facts.ts';
+import { certificatesIn, installProblems, unknownAgentProblem } from './facts.ts';
 import { recordsOf, untilHealthy } from './health.ts';
 import { forEachMachine, refuseProblems } from './inspect.ts';
 import { install, installDocker, upload } from './install.ts';
 import { withPackages } from './packages.ts';
+import { applySettings, changeableSettings, differingSettings } from './settings.ts';
 import type { RemoteHost } from './ssh.ts';
 
 /** Time in milliseconds for a cluster to respond while one of its servers restarts. */
@@ -34,8 +35,8 @@ export interface AddRequest {
   readonly clusterOf: (host: RemoteHost) => Cluster;
   /** Called with the machines that are ready so far, after each. */
   readonly onReady: (machines: readonly Machine[]) => Promise<void>;
-  /** Shows a plan, and returns whether to carry it out. */
-  readonly approve: (lines: readonly string[]) => Promise<boolean>;
+  /** Shows a plan, and returns whether to carry it out. `reconfigured` names the members that get other settings. */
+  readonly approve: (lines: readonly string[], reconfigured?: readonly string[]) => Promise<boolean>;
 }
 
 /** What happens to one machine. */
@@ -83,10 +84,11 @@ export async function addMachines(
 
   const installations = await withPackages(session, machines.filter(isBare));
   const packages = new Set(installations.map((each) => `Package: ${each.package.path}`));
-  if (
-    !(await request.approve([...packages, ...steps.flatMap((step) => describe(step, request)), ...warnings]))
-  )
-    return undefined;
+  const lines = [...packages, ...steps.flatMap((step) => describe(step, request)), ...warnings];
+  const reconfigured = steps
+    .filter((step) => changesOf(step, request).length > 0)
+    .map(({ host }) => host.name);
+  if (!(await request.approve(lines, reconfigured))) return undefined;
 
   await forEachMachine(session, installations, async (installation) => {
     await upload(session, installation);
@@ -104,6 +106,9 @@ export async function addMachines(
 
 const isBare = ({ facts }: Machine): boolean => facts.agent === undefined;
 
+const changesOf = ({ facts }: Machine, { flags }: Pick<AddRequest, 'flags'>): string[] =>
+  Object.entries(changeableSettings(facts, flags)).map(([name, value]) => `-${name}=${value}`);
+
 /** Returns a server among the machines, or one whose first start was interrupted before it had a role. */
 const seedOf = (machines: readonly Machine[]): Machine | undefined =>
   machines.find(({ facts }) => facts.agent?.serverId) ??
@@ -116,16 +121,20 @@ export function problemsOf(
   request: Pick<AddRequest, 'isServer' | 'hasIngress' | 'flags' | 'connected'>,
   cas: readonly string[],
 ): string[] {
-  const { agent, hostname, listeningPorts } = machine.facts;
+  const { agent, hostname } = machine.facts;
   if (agent) {
     const isUnfinished = agent.cas.length === 0 && agent.runningVersion === '';
-    if (isUnfinished || agent.cas.some((ca) => cas.includes(ca)))
+    if (isUnfinished || agent.cas.some((ca) => cas.includes(ca))) {
+      const taken = changesOf(machine, request).includes('-ingress=true')
+        ? portProblems(machine, [80, 443])
+        : [];
       // A member may be named only for its address, or to connect the CLI. The plan then lists the differences.
-      return all.some(isBare) || !request.connected ? [] : unmetFlags(agent, request);
+      return all.some(isBare) || !request.connected ? taken : [...taken, ...unmetFlags(machine, request)];
+    }
     return [
       cas.length === 0
         ? 'it belongs to a cluster: name one of its servers too, or connect this CLI to it'
-        : 'it belongs to another cluster: leave it out, or remove it from that cluster with "serai reset" there',
+        : 'it belongs to another cluster: leave it out, or remove it from that cluster with "serai machine remove", or "serai reset" there',
     ];
   }
 
@@ -133,34 +142,37 @@ export function problemsOf(
   if (unknown) return [unknown];
 
   const twin = all.find((other) => other !== machine && other.facts.hostname === hostname);
-  const taken = [4646, ...(request.hasIngress ? [80, 443] : [])].filter((port) =>
-    listeningPorts.includes(port),
-  );
   return [
     ...installProblems(machine.facts),
     ...(twin ? [nameProblem(hostname, twin.host.name)] : []),
-    ...taken.map((port) => `another program listens on port ${port}: "ss -ltnp" shows which`),
+    ...portProblems(machine, [4646, ...(request.hasIngress ? [80, 443] : [])]),
   ];
 }
 
+const portProblems = ({ facts }: Machine, ports: readonly number[]): string[] =>
+  ports
+    .filter((port) => facts.listeningPorts.includes(port))
+    .map((port) => `another program listens on port ${port}: "ss -ltnp" shows which`);
+
+/** Returns how a member differs from the flags, without the settings that are about to be `changed`. */
 function unmetFlags(
-  agent: AgentFacts | undefined,
-  { isServer, hasIngress, flags }: Pick<AddRequest, 'isServer' | 'hasIngress' | 'flags'>,
+  { facts }: Machine,
+  { isServer, flags }: Pick<AddRequest, 'isServer' | 'flags'>,
+  changed = changeableSettings(facts, flags),
 ): string[] {
+  const { agent } = facts;
   if (!agent?.runningVersion) return [];
-  return [
-    isServer &&
-      agent.serverId === '' &&
-      'it is a client: to make it a server, drain it, run "serai reset" there, and add it again',
-    hasIngress &&
-      !agent.runsIngress &&
-      `it is a member without the ingress: add "ingress { enabled = true }" to ${agent.dataDir}/serai.hcl, and run "systemctl restart serai" there`,
-    ...Object.entries(agent.settings).map(
-      ([name, value]) =>
-        flags.some((flag) => flag.startsWith(`-${name}=`) && flag !== `-${name}=${value}`) &&
-        `it is a member with -${name}=${value}: change ${agent.dataDir}/serai.hcl, and run "systemctl restart serai" there`,
-    ),
-  ].filter((problem) => problem !== false);
+  const problems = Object.keys(differingSettings(facts, flags))
+    .filter((name) => !(name in changed))
+    .map(
+      (name) =>
+        `it is a member with -${name}=${agent.settings[name]}: change its configuration, and run "systemctl restart serai" there`,
+    );
+  if (isServer && agent.serverId === '')
+    problems.unshift(
+      'it is a client: to make it a server, run "serai machine remove" for it, and add it again',
+    );
+  return problems;
 }
 
 const nameProblem = (hostname: string, other: string): string =>
@@ -180,7 +192,9 @@ export function membershipProblems({ facts: { agent, hostname } }: Machine, memb
   if (!namesake) return [];
   return namesake.Status === 'ready'
     ? [nameProblem(hostname, 'a node of the cluster')]
-    : [`the cluster still has a node of this name: first run "serai node remove ${namesake.ID.slice(0, 8)}"`];
+    : [
+        `the cluster still has a node of this name: first run "serai machine remove ${namesake.ID.slice(0, 8)}"`,
+      ];
 }
 
 /** Returns the steps in order: members first, since new machines may need their new addresses. */
@@ -211,7 +225,9 @@ async function planSteps(
   return { steps, warnings: runsTasks ? privateNetworkWarnings(targets, failures) : [] };
 }
 
-function describe({ host, facts, action, address }: Step, request: AddRequest): string[] {
+function describe(step: Step, request: AddRequest): string[] {
+  const { host, facts, action, address } = step;
+  const changes = changesOf(step, request);
   const { isServer, runsTasks } = request;
   const programs = runsTasks && !facts.hasContainerEngine ? 'Serai and Docker' : 'Serai';
   const at = address ? ` at ${address}` : '';
@@ -219,10 +235,11 @@ function describe({ host, facts, action, address }: Step, request: AddRequest): 
     create: `install ${programs}, and create the cluster as its first server${at}`,
     join: `install ${programs}, and join as a ${isServer ? 'server' : 'client'}${at}`,
     readdress: `restart the server${at}, which all machines reach. Its tasks keep running`,
-    keep: `is a ${facts.agent?.serverId ? 'server' : 'client'} already, and keeps its version and settings`,
+    keep: `is a ${facts.agent?.serverId ? 'server' : 'client'} already, and keeps its version${changes.length > 0 ? '' : ' and settings'}`,
   };
-  const warnings = unmetFlags(facts.agent, request).map((problem) => `WARNING: ${problem}`);
-  return [texts[action], ...warnings].map((line) => `${host.name}: ${line}`);
+  const warnings = unmetFlags(step, request).map((problem) => `WARNING: ${problem}`);
+  const restart = changes.length > 0 ? [`restart its agent with ${changes.join(' ')}`] : [];
+  return [texts[action], ...restart, ...warnings].map((line) => `${host.name}: ${line}`);
 }
 
 const commandLine = (...words: readonly string[]): string => ['serai', ...words.map(shellQuote)].join(' ');
@@ -247,6 +264,12 @@ async function carryOut(
   const isEvident = facts.addresses.filter((each) => isIPv4(each)).join() === address;
   const flags = [...request.flags, ...(address && !isEvident ? [`-advertise=${address}`] : [])];
   let output = '';
+
+  const changes = changesOf(step, request);
+  if (changes.length > 0) {
+    session.report(`restarting with ${changes.join(' ')}`, host);
+    await applySettings(session, cluster, step, changeableSettings(facts, request.flags));
+  }
 
   if (action === 'readdress') {
     session.report(`changing its address to ${address}`, host);
@@ -279,7 +302,7 @@ async function carryOut(
   session.report(`ready, with Serai ${member.facts.agent?.runningVersion}`, host);
   const shortfalls = needsNode
     ? await containerProblems(session, cluster, member)
-    : unmetFlags(facts.agent, request);
+    : unmetFlags(isBare(step) ? step : member, request, {});
   return { ...member, shortfalls };
 }
 

@@ -80,7 +80,6 @@ export interface AgentFacts {
   readonly program: 'installed' | 'replaced' | 'other' | 'none';
   /** The version that the running process reports. Empty until it has started. */
   readonly runningVersion: string;
-  readonly runsIngress: boolean;
   readonly httpPort: number;
 }
 
@@ -159,10 +158,10 @@ function agentOf(fact: (name: string) => string): AgentFacts | undefined {
     isStopped: pid === 0 && !['activating', 'failed'].includes(fact('unit')),
     program: programOf(fact('program')),
     runningVersion: status?.version ?? '',
-    runsIngress: status?.config.ingress.enabled === true,
     settings: {
       datacenter: status?.config.datacenter ?? '',
-      'node-pool': status?.config.client.nodePool ?? '',
+      'node-pool': status?.config.client.nodePool || 'default',
+      ingress: String(status?.config.ingress.enabled === true),
       'no-client': String(!status?.config.client.enabled),
       'raw-exec': String(status?.config.plugin.raw_exec.config.enabled ?? false),
     },

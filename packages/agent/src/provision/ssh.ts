@@ -3,7 +3,15 @@
 
 import type { ChildProcess } from 'node:child_process';
 import { lookup } from 'node:dns/promises';
-import { AppError, type ProgramResult, runProgram, type Secret, shellQuote, UsageError } from '#base';
+import {
+  AppError,
+  isSshDestination,
+  type ProgramResult,
+  runProgram,
+  type Secret,
+  shellQuote,
+  UsageError,
+} from '#base';
 import { isLoopback } from '#config';
 
 /** Time in milliseconds after which a script counts as hung, unless its caller sets another. It allows for ssh's prompts. */
@@ -70,8 +78,7 @@ export class SshHost implements RemoteHost {
   #password: Secret | undefined;
 
   constructor(destination: string, settings: SshSettings) {
-    // A ProxyCommand passes the name to a shell, and older versions of ssh don't check it.
-    if (!/^\w[\w.@:/[\]-]{0,254}$/.test(destination))
+    if (!isSshDestination(destination))
       throw new UsageError(
         `${JSON.stringify(destination)} is not an SSH destination: use host, user@host or ssh://user@host:port`,
       );

@@ -76,6 +76,7 @@ import { projectEndpoints } from './projects/endpoints.ts';
 import { quotaEndpoints } from './quotas/quota-endpoints.ts';
 import { rebalanceEndpoints } from './rebalance/endpoints.ts';
 import { rebootEndpoints } from './reboot/endpoints.ts';
+import { retirementEndpoints } from './retirement/endpoints.ts';
 import { searchEndpoints } from './search/search-endpoints.ts';
 import { sentinelEndpoints } from './sentinel/endpoints.ts';
 import { serviceEndpoints } from './services/service-endpoints.ts';
@@ -120,6 +121,7 @@ export function serverEndpoints(context: ServerContext): readonly Endpoint[] {
     ...nodeOperationEndpoints(context),
     ...machineEndpoints(context),
     ...rebootEndpoints(context),
+    ...retirementEndpoints(context),
     ...operatorEndpoints(context),
     ...raftPeerEndpoints(context),
     ...etcdUpgradeEndpoints(context),

@@ -73,6 +73,7 @@ export {
 export * from './operations/job/scheduled-runs.ts';
 export { serviceTarget } from './operations/last-instances.ts';
 export * from './operations/leader.ts';
+export * from './operations/machine-contact.ts';
 export * from './operations/mesh/intention.ts';
 export * from './operations/network.ts';
 export * from './operations/node.ts';

@@ -49,7 +49,7 @@ class Cluster {
     const others = readFileSync(path, 'utf8').replace('"evidence"', '"all"');
     writeFileSync(path, `${others}\ncatalog {\nenabled = true\naddresses {\n${addresses}\n}\n}\n`);
     await this.ok(['up', `-data-dir=${this.data}`]);
-    this.root = readFileSync(join(this.data, 'operator-token'), 'utf8').trim();
+    this.root = readFileSync(join(this.data, 'machine-token'), 'utf8').trim();
   }
 
   serai(args: readonly string[]): Promise<Result> {

@@ -142,7 +142,7 @@ async function checkStoredSecrets(user: Newcomer, tokenFlag: string): Promise<vo
   assert.equal((await user.ok('var get -item=item stored-path')).stdout.trim(), 'stored-value');
   const state = storedState(user.data);
   for (const text of ['stored-path', 'BEGIN CERTIFICATE']) assert.ok(state.includes(text), text);
-  const operator = readFileSync(join(user.data, 'operator-token'), 'utf8').trim();
+  const operator = readFileSync(join(user.data, 'machine-token'), 'utf8').trim();
   for (const secret of ['stored-value', 'PRIVATE KEY', operator, tokenFlag.replace('-token=', '')])
     assert.ok(!state.includes(secret), secret);
 }
@@ -204,7 +204,7 @@ test("a deploy token's raw_exec tasks are confined", { skip }, async (t) => {
   copyFileSync('/usr/bin/id', setuid);
   chmodSync(setuid, 0o4755);
   // 0x400 is the capability to bind ports below 1024.
-  const script = `for f in ${user.data}/operator-token ${user.data}/server/pki/sealing.key; do [ -r $f -o -w $f ] && echo secret; done
+  const script = `for f in ${user.data}/machine-token ${user.data}/server/pki/sealing.key; do [ -r $f -o -w $f ] && echo secret; done
 kill -0 ${user.pid()} 2>/dev/null && echo signal
 for d in $(cat ${user.directory}/dirs); do [ -w $d -o -r $d/own ] && echo neighbor; done
 grep -q '^CapEff:.0*400$' /proc/self/status || echo capabilities

@@ -51,7 +51,8 @@ export async function checkRotations(servers: readonly [Newcomer, Newcomer, Newc
     read(data, 'server/serf.keyring'),
     read(data, 'server/pki/sealing.key').split('\n')[0],
   ];
-  const old = { keys: keysOf(first), token: read(first.data, 'operator-token') };
+  const bootstrap = JSON.parse((await first.ok('acl bootstrap -json')).stdout);
+  const old = { keys: keysOf(first), token: bootstrap.SecretID };
   const startedMs = Date.now();
 
   let isDone = false;
@@ -62,18 +63,11 @@ export async function checkRotations(servers: readonly [Newcomer, Newcomer, Newc
   try {
     await first.ok('operator gossip keyring rotate');
     await second.ok('operator root keyring rotate -full -sealing-key');
-    const { AccessorID, SecretID } = JSON.parse(
-      (await first.ok('acl token rotate -overlap=0s -json self')).stdout,
-    );
-    assert.equal(read(first.data, 'operator-token'), SecretID);
-    assert.match(
-      (await second.serai(['acl', 'token', 'rotate', AccessorID])).stderr,
-      /If server one has the file/,
-    );
+    await second.ok(`acl token rotate -overlap=0s ${bootstrap.AccessorID}`);
+    assert.match((await first.serai(['acl', 'token', 'rotate', 'self'])).stderr, /rotates it by itself/);
 
     await first.ok('ca rotate');
     await eventually('all contexts have followed the new root', waitTimeoutMs, async () => {
-      for (const server of servers.slice(1)) await server.ok('acl token rotate self');
       await asInvited('job', 'status');
       return (await first.serai(['ca', 'rotate', '-finish'])).code === 0 || undefined;
     });
@@ -105,9 +99,11 @@ export async function checkRotations(servers: readonly [Newcomer, Newcomer, Newc
   const kinds: { Kind: string; Oldest: string }[] = JSON.parse(
     (await first.ok('audit credentials -json')).stdout,
   );
-  assert.equal(kinds.length, 9);
+  assert.equal(kinds.length, 10);
   assert.deepEqual(
-    kinds.filter(({ Oldest }) => !(Date.parse(Oldest) >= startedMs - 1_000)),
+    kinds.filter(
+      ({ Kind, Oldest }) => Kind !== 'Machine tokens' && !(Date.parse(Oldest) >= startedMs - 1_000),
+    ),
     [],
   );
 }

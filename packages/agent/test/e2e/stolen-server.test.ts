@@ -56,7 +56,7 @@ test('a stolen first server is locked out, and its keys and token are replaced',
     const { code, stdout } = await second.serai(['server', 'members']);
     return (code === 0 && !/^one\./m.test(stdout)) || undefined;
   });
-  const stolen = readFileSync(join(first.data, 'operator-token'), 'utf8').trim();
+  const stolen = readFileSync(join(first.data, 'machine-token'), 'utf8').trim();
   // A server closes its connections when it loads the new roots.
   await eventually('the secret opens, but not for the stolen token', waitTimeoutMs, async () => {
     assert.equal((await second.ok('var get -item=password app/db')).stdout.trim(), 'x');

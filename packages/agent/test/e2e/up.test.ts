@@ -2,15 +2,18 @@
 // One command creates a secured cluster on a clean machine, and later commands need no setup.
 
 import assert from 'node:assert/strict';
-import { randomUUID } from 'node:crypto';
+import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import {
   appendFileSync,
+  existsSync,
   lstatSync,
   mkdirSync,
   readdirSync,
   readFileSync,
+  realpathSync,
   rmSync,
+  statSync,
   writeFileSync,
 } from 'node:fs';
 import { type IncomingMessage, request as plainRequest } from 'node:http';
@@ -100,16 +103,15 @@ function readableForOthers(directory: string): string[] {
   });
 }
 
-const operatorToken = ({ data }: Newcomer): string =>
-  readFileSync(join(data, 'operator-token'), 'utf8').trim();
+const machineToken = ({ data }: Newcomer): string => readFileSync(join(data, 'machine-token'), 'utf8').trim();
 
 /** Checks that the token and the certificate of a joined server are valid before `remove`, and not after it. */
-async function checkRemoval(user: Newcomer, token: string, remove: () => Promise<unknown>): Promise<void> {
-  const self = ['acl', 'token', 'self', `-token=${token}`];
+async function checkRemoval(user: Newcomer, joiner: Newcomer, remove: () => Promise<unknown>): Promise<void> {
+  const self = ['acl', 'token', 'self', `-token=${machineToken(joiner)}`];
   const { stdout } = await user.ok(self);
   assert.match(stdout, /Type += management/);
-  // The token's accessor is the server's ID.
-  const valid = new RegExp(`server/${/Accessor ID += (\S+)/.exec(stdout)?.[1]} .* valid$`, 'm');
+  const serverId = readFileSync(join(joiner.data, 'server/node-id'), 'utf8').trim();
+  const valid = new RegExp(`server/${serverId} .* valid$`, 'm');
   assert.match((await user.ok('cert list -role server')).stdout, valid);
   await remove();
   await eventually(
@@ -169,11 +171,33 @@ test('one command creates a secured cluster, and later commands need no environm
     const text = readFileSync(path, 'latin1');
     assert.ok(!text.includes('PRIVATE KEY') && !text.includes(gossipKey), path);
   }
-  const names = ['serai.hcl', 'serai.pid', 'operator-token', 'server/pki/key.pem', 'server/pki/sealing.key'];
-  for (const name of names) assert.equal(lstatSync(join(user.data, name)).mode & 0o077, 0, name);
-  const context = join(user.directory, 'home', '.config', 'serai');
+  const names = ['serai.hcl', 'serai.pid', 'machine-token', 'server/pki/key.pem', 'server/pki/sealing.key'];
+  for (const name of names) assert.equal(statSync(join(user.data, name)).mode & 0o077, 0, name);
+  const own = join(user.directory, 'home', '.config', 'serai');
+  for (const name of ['context.json', 'token'])
+    assert.equal(statSync(join(own, name)).mode & 0o777, 0o600, name);
+  // It follows no link, so it reads only what is on the disk.
+  const search = spawnSync('grep', ['-rlF', '--devices=skip', machineToken(user), user.directory], {
+    encoding: 'utf8',
+  });
+  assert.deepEqual([search.status, search.stdout], [1, '']);
+
+  const context = join(user.directory, 'invited');
+  const invitation = (await user.ok('context invite -viewer=default guest')).stdout
+    .trim()
+    .split(' ')
+    .slice(1);
+  assert.equal((await user.serai(invitation, { SERAI_CONTEXT: context })).code, 0);
   for (const name of readdirSync(context))
     assert.equal(lstatSync(join(context, name)).mode & 0o777, 0o600, name);
+
+  await t.test("only the server's own machine can bootstrap the ACLs, once", async () => {
+    const anonymous = await user.serai(['acl', 'bootstrap', '-token=']);
+    assert.match(anonymous.stderr, /403 .*only a server's own machine/);
+    assert.match((await user.ok('acl bootstrap')).stdout, /Name += Bootstrap Token/);
+    assert.match((await user.serai(['acl', 'bootstrap'])).stderr, /already done/);
+    assert.match((await user.ok('audit search -operation=token.bootstrap')).stdout, /Machine \S+/);
+  });
 
   const pairIn = (directory: string, cert: string, key: string): KeyPair => ({
     cert: readFileSync(join(directory, cert), 'utf8'),
@@ -183,7 +207,7 @@ test('one command creates a secured cluster, and later commands need no environm
   const { certificatePem, keyPem } = await (await TestCa.create()).issue({ role: 'server' });
   const foreign = { cert: certificatePem, key: keyPem };
   await t.test("the HTTP API rejects another CA's certificate, even with a token", async () => {
-    const headers = { 'x-nomad-token': operatorToken(user) };
+    const headers = { 'x-nomad-token': machineToken(user) };
     assert.equal(await answered(secureRequest, `https://${url}`, headers, cli), 'status 200');
     assert.match(await answered(secureRequest, `https://${url}`, headers, foreign), /^error /);
   });
@@ -360,7 +384,7 @@ test('an agent on another machine joins with a single-use token', async (t) => {
   });
 });
 
-test('a joined server explains how to replace a lost management token, and a used reset file does no harm', {
+test('a joined server replaces a machine token that was lost or deleted, and a reset ends its access', {
   skip: withoutEtcd,
 }, async (t) => {
   const user = new Newcomer(t);
@@ -372,21 +396,33 @@ test('a joined server explains how to replace a lost management token, and a use
     ...['join', '-server', '-no-client', ...joiner.place, '-name=two'],
     `${token}@${user.address}`,
   ]);
-  const lostToken = operatorToken(joiner);
-  for (const path of ['data/operator-token', 'home/.config/serai'])
-    rmSync(join(joiner.directory, path), { recursive: true });
-  const { stderr } = await joiner.ok(`up -data-dir=${joiner.data}`);
-  const [, index] = /"echo (\d+) > \S+\/server\/acl-bootstrap-reset" on each server/.exec(stderr) ?? [];
-  assert.ok(index, stderr);
-  for (const { data } of [user, joiner]) writeFileSync(join(data, 'server/acl-bootstrap-reset'), index);
+  // As after a reboot.
+  const lostToken = machineToken(joiner);
+  rmSync(realpathSync(join(joiner.data, 'machine-token')));
+  rmSync(join(joiner.directory, 'home/.config/serai'), { recursive: true });
   await joiner.ok(`up -data-dir=${joiner.data}`);
-  assert.match((await joiner.ok('acl token self')).stdout, /Type += management/);
+  const { AccessorID, Name, Type } = JSON.parse((await joiner.ok('acl token self -json')).stdout);
+  assert.deepEqual([Name, Type], ['Machine two', 'management']);
+  assert.notEqual(machineToken(joiner), lostToken);
 
-  await user.ok(`up -data-dir=${user.data}`);
-  await user.ok('acl token self');
+  const leaked = machineToken(joiner);
+  await user.ok(`acl token delete -yes ${AccessorID}`);
+  await eventually(
+    'it has a new one',
+    waitTimeoutMs,
+    async () => (await joiner.serai(['var', 'list'])).code === 0 || undefined,
+  );
+  for (const secret of [lostToken, leaked])
+    assert.match((await user.serai(['var', 'list', `-token=${secret}`])).stderr, /403/);
 
-  await t.test('resetting a server without a client deletes its token and revokes its certificate', () =>
-    checkRemoval(user, lostToken, () => joiner.ok(`reset -yes -data-dir=${joiner.data}`)),
+  await t.test(
+    'resetting a server without a client deletes its token and revokes its certificate',
+    async () => {
+      const inMemory = realpathSync(join(joiner.data, 'machine-token'));
+      await checkRemoval(user, joiner, () => joiner.ok(`reset -yes -data-dir=${joiner.data}`));
+      for (const path of [inMemory, join(joiner.directory, 'home/.config/serai')])
+        assert.ok(!existsSync(path), path);
+    },
   );
 });
 
@@ -409,7 +445,7 @@ test('a second server joins and leaves, and the first continues alone and migrat
   assert.doesNotMatch((await user.ok('operator raft list-peers')).stdout, /^two\./m);
   assert.match((await user.ok('server members')).stdout, /^two\..* left /m);
   await t.test('a server that left keeps its token and certificate until it is removed', () =>
-    checkRemoval(user, operatorToken(joiner), async () =>
+    checkRemoval(user, joiner, async () =>
       assert.match((await user.ok('node remove -yes two')).stderr, /deletes the management token of its CLI/),
     ),
   );
@@ -423,8 +459,7 @@ test('a second server joins and leaves, and the first continues alone and migrat
   // The command uses the settings of "serai up".
   const move = ['server', 'migrate-state', '-to=embedded', `-data-dir=${user.data}`];
   assert.match((await user.ok(move)).stdout, /Moved \d+ rows/);
-  const again = await user.serai(['up', `-data-dir=${user.data}`], { NOMAD_TOKEN: randomUUID() });
-  assert.match(again.stderr, /NOMAD_TOKEN was not saved/);
+  await user.ok(`up -data-dir=${user.data}`);
   assert.match((await user.ok('namespace list')).stdout, /of-both/);
 });
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// `machine add` and `machine upgrade` with Debian 13's sshd, sudo, apt and systemd. The tests are steps on one cluster, in order.
+// `machine add`, `upgrade` and `remove` with Debian 13's sshd, sudo, apt and systemd. The tests are steps on one cluster, in order.
 
 import assert from 'node:assert/strict';
 import { appendFileSync } from 'node:fs';
@@ -147,5 +147,46 @@ describe('machines over SSH', { skip: skipWithoutMachines() || withoutShipped },
     await m3.until('journalctl -u serai', /restarting and rejoining/);
     await m3.ok('serai reset -yes');
     assert.match(await site.run(add(), 2), /m3: joining/);
+  });
+
+  const asBob = 'export SERAI_CONTEXT=$HOME/bob;';
+
+  test("a second administrator knows the machines, and changes a member's settings", async () => {
+    await site.run(`invitation=$(serai context invite -management bob); ${asBob} $invitation`);
+    const plan = await site.run(`${asBob} serai machine upgrade -dry-run ${options}`);
+    assert.match(plan, /Inspecting (?=.*m1)(?=.*admin@m2)(?=.*m3)/);
+
+    const change = `${asBob} serai machine add -ingress=false -raw-exec m1`;
+    assert.match(await site.run(change, 1), /changes the settings of m1.*pass -yes/s);
+    assert.match(await site.run(`${change} -yes`), /m1: restarting with -ingress=false -raw-exec=true/);
+    assert.match(await site.run(`${asBob} serai machine list`), /m1 +server,client(,leader)? +ready/);
+  });
+
+  test('a removal that is killed goes on, moves the volume, and leaves neither data nor credentials', async () => {
+    const nodeId = await m1.ok('cat /var/lib/serai/client/client-id');
+    await m1.ok(
+      'serai volume create -',
+      `type = "host"\nname = "data"\nplugin_id = "mkdir"\nnode_id = "${nodeId.trim()}"`,
+    );
+    await m1.ok('cd /var/lib/serai/host_volumes/*-*/; echo volume-canary >rows');
+    const token = (await m1.ok('cat ~/.config/serai/token')).trim();
+    assert.match((await m1.shell('serai machine remove m1')).stderr, /would lose its access/);
+    assert.match(await site.run(`${asBob} serai machine remove -ssh=m3 m1`, 1), /m3 is another machine/);
+
+    await site.killAt('Resetting m1', 'SERAI_CONTEXT=$HOME/bob serai machine remove m1');
+    assert.match(await site.run(`${asBob} serai machine remove m1`), /Kept old copies.*m1 is removed/s);
+    assert.match(await site.run(`${asBob} serai machine remove -delete-data m1`), /Deleted old copies/);
+
+    assert.equal(
+      (await m1.shell('find /var/lib/serai /root/.config/serai /run/serai-token-* ! -type d -size +0'))
+        .stdout,
+      '',
+    );
+    assert.match(await site.run(`${asBob} serai var list -token=${token}`, 1), /403/);
+    assert.doesNotMatch(await site.run('serai machine list'), /m1/);
+    const moved = await Promise.all(
+      [m2, m3].map((each) => each.shell('cat /var/lib/serai/host_volumes/*/rows')),
+    );
+    assert.equal(moved.map(({ stdout }) => stdout).join(''), 'volume-canary\n');
   });
 });

@@ -31,3 +31,46 @@ export const MachineStatus = struct('MachineStatus', {
   RebootObstacle: str,
 });
 export interface MachineStatus extends Static<typeof MachineStatus> {}
+
+/** How operators reach a machine, as `serai machine` commands have found. */
+export const MachineContact = struct('MachineContact', {
+  /** The ID of its server, or else of its node. */
+  ID: str,
+  /** Its SSH destination, such as `admin@203.0.113.1`. */
+  Destination: str,
+  /** For a server, the IP address that the destination led to, or empty. */
+  OperatorHost: str,
+});
+export interface MachineContact extends Static<typeof MachineContact> {}
+
+/** The addresses of one server. */
+export const ServerAddresses = struct('ServerAddresses', {
+  /** The RPC `host:port` that its peers use. It may be private. */
+  Address: str,
+  /** The IP address at which an operator has reached its machine, or empty. */
+  OperatorHost: str,
+  /** The other IP addresses on which it listens. */
+  OtherHosts: list(str),
+});
+export interface ServerAddresses extends Static<typeof ServerAddresses> {}
+
+/** What `serai machine remove` has to do for a machine. */
+export const MachineRemovalPlan = struct('MachineRemovalPlan', {
+  /** Its node ID, or else its server ID. */
+  ID: str,
+  Name: str,
+  NodeID: str,
+  ServerID: str,
+  /** Its SSH destination, or empty. */
+  Destination: str,
+  /** `running`, `down` or `removed`. */
+  State: str,
+  HasIngress: bool,
+  /** Why the cluster can't spare it now, or empty. */
+  Obstacle: str,
+  /** What its removal does to the cluster, one line each. */
+  Effects: list(str),
+  /** The volumes, as `<namespace>/<name>`, whose data no other machine has. */
+  OnlyCopies: list(str),
+});
+export interface MachineRemovalPlan extends Static<typeof MachineRemovalPlan> {}

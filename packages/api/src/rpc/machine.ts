@@ -1,17 +1,44 @@
 // SPDX-License-Identifier: MPL-2.0
-// Machine.*: listing and rebooting a region's machines. Not in Nomad.
+// Machine.*: listing, reaching, rebooting and removing a region's machines. Not in Nomad.
 
-import { MachineStatus } from '../objects/machine.ts';
+import { MachineContact, MachineRemovalPlan, MachineStatus, ServerAddresses } from '../objects/machine.ts';
 import { Operation } from '../objects/operation.ts';
-import { manages, readsShared, toNode, writesBetweenServers } from '../permissions/access.ts';
+import { atLeader, here, manages, readsShared, toNode, writesBetweenServers } from '../permissions/access.ts';
 import { allOf } from '../permissions/requirement.ts';
 import { bool, list, opt, ptr, str, struct } from '../schema.ts';
-import { GenericRequest, method, queryMeta, writeMeta, writeRequest } from './method.ts';
+import { GenericRequest, method, queryMeta, queryOptions, writeMeta, writeRequest } from './method.ts';
 
 /** RPC that lists the machines, with what their agents report. */
 export const Machine_List = method('Machine.List', readsShared(allOf('node:read', 'agent:read'), 'list'), {
   request: GenericRequest,
   reply: struct('MachineListResponse', { Machines: list(MachineStatus), ...queryMeta }),
+});
+
+/** RPC that lists the addresses at which a CLI may reach the servers. Any ACL token may call it. */
+export const Machine_ServerAddresses = method('Machine.ServerAddresses', here(readsShared('none')), {
+  request: GenericRequest,
+  reply: struct('ServerAddressesResponse', { Servers: list(ServerAddresses), ...queryMeta }),
+});
+
+/** RPC that lists how operators reach the machines. */
+export const Machine_Contacts = method('Machine.Contacts', readsShared('management', 'list'), {
+  request: GenericRequest,
+  reply: struct('MachineContactsResponse', { Contacts: list(MachineContact), ...queryMeta }),
+});
+
+/** The body of a request to store how operators reach machines. */
+export const SetMachineContactsBody = struct('SetMachineContactsBody', { Contacts: list(MachineContact) });
+
+/** RPC that stores how operators reach some machines. It ignores those that are not members. */
+export const Machine_SetContacts = method('Machine.SetContacts', manages, {
+  request: struct('MachineSetContactsRequest', { ...SetMachineContactsBody.fields, ...writeRequest }),
+  reply: struct('MachineSetContactsResponse', writeMeta),
+});
+
+/** RPC that says what the removal of a machine involves. `Machine` is a name, an ID prefix or an SSH destination. */
+export const Machine_PlanRemoval = method('Machine.PlanRemoval', atLeader(readsShared('management')), {
+  request: struct('MachinePlanRemovalRequest', { Machine: str, ...queryOptions }),
+  reply: struct('MachinePlanRemovalResponse', { Plan: MachineRemovalPlan, ...queryMeta }),
 });
 
 /** The body of a request to reboot machines. */

@@ -48,6 +48,12 @@ export const ServerJoin_OperatorToken = method('ServerJoin.OperatorToken', write
   reply: struct('OperatorTokenResponse', writeMeta),
 });
 
+/** RPC with which a server stores the IP addresses on which it listens, beside the one that it advertises. */
+export const ServerJoin_Hosts = method('ServerJoin.Hosts', writesBetweenServers, {
+  request: struct('ServerHostsRequest', { ServerID: str, Hosts: list(str), ...writeRequest }),
+  reply: struct('ServerHostsResponse', writeMeta),
+});
+
 /** RPC with which a server announces the reset of its machine, or withdraws that. It is removed once it has left. */
 export const ServerJoin_Reset = method('ServerJoin.Reset', writesBetweenServers, {
   request: struct('ServerResetRequest', { ServerID: str, IsResetting: bool, ...writeRequest }),

@@ -19,6 +19,7 @@ import {
   TaskSet,
 } from '#base';
 import type { AgentTls } from '#certs';
+import { isUnspecified } from '#config';
 import {
   checkPeerPort,
   type EtcdBootstrap,
@@ -57,6 +58,7 @@ import {
 import type { AgentOptions } from '../options.ts';
 import { gitSourceReader } from './git-reader.ts';
 import { keepMachineToken } from './machine-token.ts';
+import { reportOwnHosts } from './own-hosts.ts';
 import { setResetNotice } from './reset-notice.ts';
 import { soloMembers } from './solo-members.ts';
 import { startStateEngine } from './state-engine.ts';
@@ -194,6 +196,7 @@ class ServerStart {
       await gossip?.attach(server);
       watch?.();
       managed?.allowMove();
+      this.#reportOwnHosts(server);
       await this.#keepMachineToken(server);
       // A server that could not leave was not reset.
       await setResetNotice(server, false);
@@ -201,6 +204,13 @@ class ServerStart {
     } finally {
       await this.#calls.stop();
     }
+  }
+
+  #reportOwnHosts(server: Server): void {
+    if (!server.context.pki || !isUnspecified(this.#options.server.rpcBind?.host ?? '')) return;
+    const tasks = new TaskSet(this.#deps.log);
+    this.#deps.lifecycle.onStop('own addresses', () => tasks.stop());
+    tasks.run('own addresses', (signal) => reportOwnHosts(server, signal));
   }
 
   /** Waits for the first token, so that nobody else can bootstrap a new cluster once its API is open. */

@@ -24,3 +24,6 @@ export function isContainerInterface(name: string): boolean {
     name,
   );
 }
+
+/** Whether a text is safe as ssh's destination. A ProxyCommand passes it to a shell, and older versions don't check it. */
+export const isSshDestination = (text: string): boolean => /^\w[\w.@:/[\]-]{0,254}$/.test(text);

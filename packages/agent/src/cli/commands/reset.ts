@@ -2,7 +2,7 @@
 
 import { existsSync, readFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
-import { join, resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { AppError, nullLogger, UsageError, writeFileAtomic } from '#base';
 import {
   agentProcess,
@@ -29,14 +29,19 @@ Takes this machine out of its cluster for good. It stops the agent and its tasks
 deletes its identity, keys and state. A server leaves the cluster first. If the agent was running and connected, the
 servers remove the machine by themselves; otherwise run "serai node remove" there.
 
-Host volumes, logs and the audit log are never deleted. After the next "serai join" or "serai up" with the same data
-directory, the dynamic host volumes are registered again. The old settings are kept in serai.hcl.old, for reference.
+It lists the data that stays, such as host volumes and logs. After the next "serai join" or "serai up" with the same
+data directory, the dynamic host volumes are registered again. The old settings are kept in serai.hcl.old, for
+reference. "serai machine remove" moves the machine's work away first, and then runs this command there.
 
 The command asks first. Without a terminal, it needs -yes.`,
   usesApi: false,
   flags: {
     ...dataDirFlag,
     ...guardFlags,
+    'delete-data': {
+      kind: 'bool',
+      help: 'Also delete the volumes that Serai has created, their old copies, the logs and the audit log.',
+    },
     force: {
       kind: 'bool',
       help: 'Reset a server that cannot leave its cluster. Unless it was removed there, the others may lose quorum.',
@@ -48,11 +53,18 @@ The command asks first. Without a terminal, it needs -yes.`,
     const layout = ownAgentLayout(context, flags);
     if (!layout) return 1;
     const { dataDir } = layout;
+    const places = dataPlaces(context, layout);
+    const deletesData = flags.bool('delete-data');
+    const { listLeftData, resetDataDirectory } = await import('#agent');
+    const doomed = deletesData ? (await listLeftData(places)).filter(({ isOwn }) => isOwn) : [];
+    const dataLines = doomed.map(({ what, path }) => `  ${what}: ${path}`);
     if (!existsSync(layout.configFile) && storedRole(layout) === undefined) {
       ui.output(`==> ${dataDir} holds no agent: there is nothing to reset`);
+      if (doomed.length > 0)
+        await confirmUnnamedLoss(context, ['This deletes:', ...dataLines], flags.bool('yes'));
+      await settleData(context, places, deletesData);
       return 0;
     }
-    const staticVolumes = staticVolumePaths(context, layout);
     const running = await agentProcess(layout);
     const mustLeave = stateCopies(layout) > 1 && !flags.bool('force');
     if (mustLeave) {
@@ -63,7 +75,8 @@ The command asks first. Without a terminal, it needs -yes.`,
       if (obstacle !== undefined)
         throw cannotLeave(obstacle.isCutOff ? `${obstacle.text}. ${forceAdvice}` : obstacle.text);
     }
-    await confirmUnnamedLoss(context, lossLines(layout), flags.bool('yes'));
+    const losses = [...lossLines(layout), ...(deletesData ? dataLines : ['Host volumes are kept.'])];
+    await confirmUnnamedLoss(context, losses, flags.bool('yes'));
     if (running) {
       ui.output('==> Stopping the agent and its tasks');
       await writeFileAtomic(layout.leaveFile, 'reset');
@@ -74,13 +87,12 @@ The command asks first. Without a terminal, it needs -yes.`,
         );
     }
     await disableService(context, layout);
-    const { resetDataDirectory } = await import('#agent');
-    const volumes = await resetDataDirectory({ dataDir, staticVolumes, clock, log: nullLogger });
+    await resetDataDirectory({ ...places, clock, log: nullLogger });
     const saved = readContextIfValid(context.env);
     if (saved?.dataDir === dataDir) await deleteContext(saved.directory);
     await retireConfig(layout);
     ui.output('==> This machine no longer belongs to a cluster');
-    for (const { name, path } of volumes) ui.output(`    Kept host volume ${name}: ${path}`);
+    await settleData(context, places, deletesData);
     ui.output(`    If "serai node status" or "serai server members" still lists it there, run "serai node remove <name>".
     To use it again, run "serai join" or "serai up" with -data-dir=${dataDir} and the flags of its first start.`);
     return 0;
@@ -103,12 +115,23 @@ function lossLines(layout: DataDirLayout): string[] {
           '  server/pki/sealing.key, without which its snapshots cannot be restored',
         ]
       : []),
-    'Host volumes are kept.',
   ];
 }
 
-/** Returns the paths of the configured host volumes. @throws UsageError if the client keeps its state elsewhere */
-function staticVolumePaths({ env }: CommandContext, layout: DataDirLayout): string[] {
+type DataPlaces = Parameters<typeof import('#agent').listLeftData>[0];
+
+/** Deletes the data if that was asked for, and lists what stays. */
+async function settleData({ ui }: CommandContext, places: DataPlaces, deletesData: boolean): Promise<void> {
+  const { deleteLeftData, listLeftData } = await import('#agent');
+  const left = await listLeftData(places);
+  if (deletesData) await deleteLeftData(places);
+  for (const { what, path, isOwn } of left)
+    ui.output(`    ${deletesData && isOwn ? 'Deleted' : 'Kept'} ${what}: ${path}`);
+  if (existsSync('/var/lib/docker')) ui.output("    Kept Docker's images and volumes: /var/lib/docker");
+}
+
+/** Returns where the agent keeps data. @throws UsageError if the client keeps its state elsewhere */
+function dataPlaces({ env }: CommandContext, layout: DataDirLayout): DataPlaces {
   const config =
     readAgentStatus(layout)?.config ??
     (existsSync(layout.configFile) ? readLocalAgent(layout, env).config : undefined);
@@ -117,7 +140,13 @@ function staticVolumePaths({ env }: CommandContext, layout: DataDirLayout): stri
     throw new UsageError(
       `client.state_dir is outside the data directory, so nothing was changed. Run "serai down -stop-tasks", delete everything in ${stateDir} except host-volumes.json, and repeat this command without that setting`,
     );
-  return Object.values(config?.client.hostVolume ?? {}).map(({ path }) => resolve(path));
+  const { dataDir } = layout;
+  const allocDir = config?.client.allocDir || join(dataDir, 'alloc');
+  return {
+    dataDir,
+    volumesDir: resolve(config?.client.hostVolumesDir || join(dirname(allocDir), 'host_volumes')),
+    staticVolumes: Object.values(config?.client.hostVolume ?? {}).map(({ path }) => resolve(path)),
+  };
 }
 
 /** Keeps the generated configuration for reference, without the gossip key. */

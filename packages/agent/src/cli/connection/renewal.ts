@@ -42,7 +42,8 @@ export async function renewContext(
     if (saved.renewAtMs > clock.nowMs()) await writeContextSettings({ ...saved, renewAtMs: 0 });
     if (saved.joinAddress) await renewInvited(saved, { joinAddress: saved.joinAddress, address, clock });
     else if (isBesideServer(saved)) await pointToServer(saved);
-    else await renewCertificate(saved, address, clock);
+    else if (leftMs > 0) await renewCertificate(saved, address, clock);
+    else throw new AppError('denied', 'only a valid one can be renewed');
   } catch (error) {
     const { message } = AppError.from(error);
     // Another server may respond: let the command fail over.
@@ -117,7 +118,7 @@ async function renewCertificate(saved: SavedContext, address: string, clock: Clo
     const { certified } = peerIdentity(new X509Certificate(await readFile(clientCert, 'utf8')));
     const issued = await requestCliCertificate(transport.send, {
       key,
-      label: certified?.holder ?? '',
+      label: certified?.holder ?? 'cli',
       token: saved.token,
     });
     const texts = { issued, key: new Secret(pem) };

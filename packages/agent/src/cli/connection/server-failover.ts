@@ -15,8 +15,8 @@ import {
   writeKnownServers,
 } from '../context/known-servers.ts';
 import type { SavedContext } from '../context/saved-context.ts';
-import { savedServerAddresses } from '../context/saved-hosts.ts';
 import { isLocalUrl, isLoopbackUrl } from './local-endpoint.ts';
+import { fetchServerAddresses, inOrderOfReach } from './server-addresses.ts';
 
 /** Error codes of a server that cannot be reached. */
 const unreached = new Set(['ECONNREFUSED', 'EHOSTUNREACH', 'ENETUNREACH', 'ETIMEDOUT']);
@@ -32,7 +32,7 @@ export function serversToTry(
 ): readonly string[] {
   const isLast = isCopy(saved) || (others.includes(saved.address) && !isLocalUrl(saved.address));
   const known = isLast ? [...others, saved.address] : [saved.address, ...others];
-  return [...new Set([...known, ...otherServerUrls(saved.address, savedServerAddresses(saved.directory))])];
+  return [...new Set(known)];
 }
 
 /**
@@ -51,14 +51,14 @@ export function withServerFailover(
   /** Whether every server has failed since the last response. Further rounds are silent. */
   let haveAllFailed = false;
   let refreshed = !isServerListStale(known, clock.nowMs());
-  const refreshServers = async (): Promise<void> => {
+  const refreshServers = async (request: ApiRequest): Promise<void> => {
     refreshed = true;
     try {
-      const live = await peers(send);
-      // A server that is cut off lists only itself.
-      const kept = live.length === 1 ? known.others : [];
+      const servers = await fetchServerAddresses(send, request);
+      // A server that is cut off may list only itself.
+      const kept = servers.length === 1 ? known.others : [];
       const others = listToCache(saved.address, addresses[0], [
-        ...otherServerUrls(saved.address, live),
+        ...otherServerUrls(saved.address, inOrderOfReach(servers, addresses[0] ?? saved.address)),
         ...kept,
       ]);
       await writeKnownServers(saved.directory, { others, atMs: clock.nowMs() });
@@ -93,7 +93,7 @@ export function withServerFailover(
         // The servers that failed earlier may be back by the time this one fails, as in a rolling reboot.
         addresses = [...new Set([...addresses, ...all])];
         haveAllFailed = false;
-        if (!refreshed || request.path.startsWith(membersPath)) await refreshServers();
+        if (!refreshed || request.path.startsWith(membersPath)) await refreshServers(request);
         return response;
       } catch (error) {
         const isOtherAgent = tried === saved.address && isLoopbackUrl(tried) && wrongAgent.has(codeOf(error));
@@ -167,12 +167,6 @@ export function withText(
     },
     close: () => {},
   };
-}
-
-async function peers(send: ApiTransport): Promise<readonly string[]> {
-  const response = await send({ method: 'GET', path: '/v1/status/peers', headers: {} });
-  const body: unknown = JSON.parse(await response.text());
-  return Array.isArray(body) ? body.filter((each) => typeof each === 'string') : [];
 }
 
 const codeOf = (error: unknown): string => String(AppError.from(error).context?.['code']);

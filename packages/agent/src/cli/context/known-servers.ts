@@ -10,7 +10,7 @@ import { readContextFile } from './saved-context.ts';
 /** The name of the list's file in a context. */
 export const knownServersFile = 'servers.json';
 /** Maximum number of server addresses that the CLI context remembers. Further ones are ignored. */
-const maxServers = 16;
+const maxServers = 32;
 /** How long the list stays fresh, in milliseconds. An empty list expires sooner, as more servers may be joining. */
 const freshMs = { some: 300_000, none: 10_000 } as const;
 

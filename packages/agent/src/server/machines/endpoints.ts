@@ -11,6 +11,7 @@ import {
 } from '@serai/api';
 import { AppError } from '#base';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
+import { contactEndpoints } from './contacts.ts';
 import type { MachineContext } from './context.ts';
 import { dialFromHere } from './dials.ts';
 import { adoptVolumes } from './kept-volumes.ts';
@@ -21,6 +22,7 @@ import { handleRemoval } from './removal.ts';
 /** Returns the RPC endpoints that remove a machine, return its volumes to it, and ping nodes for the leader. */
 export function machineEndpoints(context: MachineContext): readonly Endpoint[] {
   return [
+    ...contactEndpoints(context),
     endpoint(Node_Remove, (args, { signal }) => handleRemoval(context, args, signal)),
     endpoint(Node_AdoptVolumes, async ({ NodeID, Volumes }) => {
       const nowNs = context.clock.nowNs();

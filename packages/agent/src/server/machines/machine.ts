@@ -68,3 +68,7 @@ export function matchingMachines<M extends Machine>(
   if (named.length > 0 || input.length < 2) return named;
   return machines.filter(({ nodeId, serverId }) => nodeId?.startsWith(input) || serverId?.startsWith(input));
 }
+
+/** Whether the machine with this node ID or server ID has no record left. */
+export const isRemoved = (context: MachineContext, id: string): boolean =>
+  !listMachines(context).some(({ nodeId, serverId }) => nodeId === id || serverId === id);

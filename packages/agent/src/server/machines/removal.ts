@@ -6,10 +6,12 @@ import { AppError } from '#base';
 import { isTerminal, unqualifiedVolumeName } from '#model';
 import {
   aclToken,
+  cancelOperation,
   deleteReferenced,
   findCertSubject,
   isHolderRevoked,
   machineTokenId,
+  openOperations,
   operatorToken,
   revokeCertSubject,
   revokeUnknownHolder,
@@ -21,6 +23,7 @@ import { type Stamp, stampFor } from '../core/stamp.ts';
 import { ingressNodeDenial } from '../ingress/nodes.ts';
 import { purgeNodes } from '../nodes/node-status.ts';
 import { backupsOf, hasIntactSibling } from '../volumes/replicas/replica-set.ts';
+import { isPerNode, sourceOf } from '../volumes/sources.ts';
 import type { MachineContext } from './context.ts';
 import { listMachines, type Machine, machineId, matchingMachines } from './machine.ts';
 import { pingNodes, pingServer } from './probes.ts';
@@ -35,7 +38,7 @@ export async function handleRemoval(
   signal: AbortSignal,
 ): Promise<Reply<typeof Node_Remove>> {
   const machine = await stoppedMachine(context, args.Machine, signal);
-  const Effects = effectsOf(context, machine);
+  const Effects = [...effectsOf(context, machine), ...effectsOnWork(context.store.snapshot(), machine)];
   if (!args.DryRun) await removeMachine(context, machine);
   return { ID: machineId(machine), Name: machine.name, Effects, Index: context.store.index };
 }
@@ -61,11 +64,12 @@ async function stoppedMachine(context: MachineContext, input: string, signal: Ab
   if (only) return only;
   throw new AppError(
     'conflict',
-    `${quoted} is running, so nothing was removed. Drain it and run "serai reset" on it. If you no longer trust it, use "serai node revoke -stolen"`,
+    `${quoted} is running, so nothing was removed. Retire it with "serai machine remove". If you no longer trust it, use "serai node revoke -stolen"`,
   );
 }
 
-async function isRunning(
+/** Returns whether a machine's agent responds. */
+export async function isRunning(
   context: MachineContext,
   { serverId, nodeId }: Machine,
   signal: AbortSignal,
@@ -112,24 +116,42 @@ function effectsOnTokens(state: StateReader, serverId: string): string[] {
   return effects;
 }
 
-function effectsOf({ store, servers }: MachineContext, { serverId, nodeId }: Machine): string[] {
+/** Returns the names of a node's volumes whose data no other machine has. Each node has its own per-node volumes. */
+export function onlyCopies(state: StateReader, nodeId: string | undefined): string[] {
+  return abandonedVolumes(state, nodeId).flatMap((volume) => {
+    const row = state.get('backupSources', volume.ID);
+    const isSpare = row && (isPerNode(sourceOf(state, row)) || hasIntactSibling(state, row));
+    return isSpare ? [] : `${volume.Namespace}/${unqualifiedVolumeName(volume.Name, volume.Namespace)}`;
+  });
+}
+
+/** Describes what becomes of the allocations and volumes of a machine that is removed without a drain. */
+export function effectsOnWork(state: StateReader, { nodeId }: Machine): string[] {
+  const allocs = state.node(nodeId ?? '')
+    ? state.allocsByNode(nodeId ?? '').filter((alloc) => !isTerminal(alloc))
+    : [];
+  return [
+    ...(allocs.length > 0 ? [`reschedules ${allocs.length} of its allocations`] : []),
+    ...abandonedVolumes(state, nodeId).map((volume) => effectOnVolume(state, volume)),
+  ];
+}
+
+/** Describes what a machine's removal does to its records and credentials. */
+export function effectsOf({ store, servers }: MachineContext, { serverId, nodeId }: Machine): string[] {
   const state = store.snapshot();
   const node = state.node(nodeId ?? '');
-  const allocs = node ? state.allocsByNode(node.ID).filter((alloc) => !isTerminal(alloc)).length : 0;
   const isMember = servers.members.some(({ id }) => id === serverId);
   const [role, id] =
     serverId === undefined ? (['client', nodeId ?? ''] as const) : (['server', serverId] as const);
   const hasCertificate = findCertSubject(state, role, id) !== undefined && !isHolderRevoked(state, role, id);
   return [
     ...(node ? [`removes node ${node.ID.slice(0, 8)}`] : []),
-    ...(allocs > 0 ? [`reschedules ${allocs} of its allocations`] : []),
     ...(isMember ? [`removes its server, which leaves ${servers.members.length}`] : []),
     ...(hasCertificate ? ['revokes its certificates: it can return only after "serai reset"'] : []),
     ...(ingressNodeDenial(state, node)
       ? []
       : ['cuts off its ingress: take its address out of your DNS records and load balancers']),
     ...(serverId === undefined ? [] : effectsOnTokens(state, serverId)),
-    ...abandonedVolumes(state, nodeId).map((volume) => effectOnVolume(state, volume)),
   ];
 }
 
@@ -163,6 +185,8 @@ function deleteRecords(
   if (!findCertSubject(tx, 'client', nodeId))
     revokeUnknownHolder(tx, { Role: 'client', Holder: nodeId, Region: region }, why);
   revokeCertSubject(tx, 'client', nodeId, why);
+  for (const { ID } of openOperations(tx, `node/${nodeId}`))
+    cancelOperation(tx, ID, 'its machine was removed');
   const node = tx.node(nodeId);
   if (node) purgeNodes(tx, [node], stamp);
 }

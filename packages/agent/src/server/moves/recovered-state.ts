@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 // Prepares a backup of the state for a new machine: the old machines are lost, and nothing waits for them.
 
-import { type BackupEntry, make, type Node } from '@serai/api';
+import type { BackupEntry, Node } from '@serai/api';
 import { recoveryKeyId } from '#backup';
-import { AppError, type Secret } from '#base';
+import { AppError } from '#base';
 import { isClientTerminal } from '#model';
 import type { Sealer } from '#secrets';
 import {

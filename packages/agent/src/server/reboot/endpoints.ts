@@ -69,13 +69,16 @@ export function rebootEndpoints(context: RebootContext): readonly Endpoint[] {
   ];
 }
 
-function requireNoConflict(state: StateReader): void {
+/** Returns which other maintenance of machines is under way, or ''. */
+export function otherMaintenance(state: StateReader): string {
   const other = openReboot(state);
   if (other)
-    throw new AppError(
-      'conflict',
-      `${mention(other, '')} is under way: run "serai operation follow ${other.ID.slice(0, 8)}"`,
-    );
-  if (findVariable(state, { namespace: 'default', path: machineUpgradeLockPath })?.Lock)
-    throw new AppError('conflict', '"serai machine upgrade" is running: let it finish');
+    return `${mention(other, '')} is under way: run "serai operation follow ${other.ID.slice(0, 8)}"`;
+  const isUpgrading = findVariable(state, { namespace: 'default', path: machineUpgradeLockPath })?.Lock;
+  return isUpgrading ? '"serai machine upgrade" is running: let it finish' : '';
+}
+
+function requireNoConflict(state: StateReader): void {
+  const other = otherMaintenance(state);
+  if (other) throw new AppError('conflict', other);
 }

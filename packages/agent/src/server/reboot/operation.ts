@@ -12,12 +12,14 @@ import {
   advanceTurn,
   awaitCanceledReboot,
   beginTurn,
+  isGone,
   type RebootArgs,
   type RebootData,
   type RebootRun,
   rebootPollMs,
   rebootWaitTimeoutMs,
   restoreNode,
+  skipRemoved,
 } from './turn.ts';
 import { groupName } from './workloads.ts';
 
@@ -58,9 +60,15 @@ async function rebootEach(run: RebootRun): Promise<void> {
     const { Turn } = run.stored().Data;
     const left = remaining(run);
     const next = left.find(({ ServerID }) => ServerID !== run.context.options.serverId) ?? left[0];
-    if (Turn) await advanceTurn(run, Turn);
-    else if (next) await beginTurn(run, next);
-    else return;
+    const machine = Turn ?? next;
+    if (!machine) return;
+    try {
+      await (Turn ? advanceTurn(run, Turn) : beginTurn(run, machine));
+    } catch (error) {
+      run.signal.throwIfAborted();
+      if (!isGone(run, machine)) throw error;
+      await skipRemoved(run, machine);
+    }
   }
 }
 

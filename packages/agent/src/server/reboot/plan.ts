@@ -133,9 +133,9 @@ export async function assessReboot(
 }
 
 /** Returns why the servers can't spare a machine, or ''. */
-async function quorumObstacle(
+export async function quorumObstacle(
   context: RebootContext,
-  { ServerID }: MachineRef,
+  { ServerID }: Pick<MachineRef, 'ServerID'>,
   signal: AbortSignal,
 ): Promise<string> {
   if (!ServerID) return '';

@@ -9,6 +9,7 @@ import { serverHealth } from '../cluster/server-health.ts';
 import { hasRebootDrain, type MachineRef, type RebootTurn, rebootDrainMessage } from '../core/reboot-turn.ts';
 import type { Stamp } from '../core/stamp.ts';
 import { changeDrain } from '../drain/endpoints.ts';
+import { isRemoved } from '../machines/machine.ts';
 import type { OperationRun } from '../operations/kind.ts';
 import { mention } from '../operations/start.ts';
 import type { RebootContext } from './context.ts';
@@ -43,7 +44,7 @@ interface Turn extends RebootTurn {
 /** How far a reboot is. */
 export interface RebootData {
   readonly Turn: Turn | null;
-  /** The IDs of the machines that have booted again. */
+  /** The IDs of the machines that have booted again, or were removed. */
   readonly Rebooted: readonly string[];
   /** The names of the groups that its drains have moved. */
   readonly Moved: readonly string[];
@@ -52,12 +53,18 @@ export interface RebootData {
 /** A reboot as its steps see it. */
 export type RebootRun = OperationRun<RebootContext, RebootArgs, RebootData>;
 
-/** Waits until `check` returns '' instead of what is still wrong. @throws AppError `timeout` */
-async function untilClear(run: RebootRun, { Name }: MachineRef, check: () => Promise<string>): Promise<void> {
+/** Whether a machine of a reboot has been removed from the cluster meanwhile. */
+export const isGone = ({ context }: RebootRun, { ID, ServerID }: MachineRef): boolean =>
+  isRemoved(context, ServerID || ID);
+
+/** Waits until `check` returns '' instead of what is still wrong. @throws AppError `timeout`, or `not-found` */
+async function untilClear(run: RebootRun, machine: MachineRef, check: () => Promise<string>): Promise<void> {
   const { clock } = run.context;
+  const { Name } = machine;
   const endMs = clock.monotonicMs() + rebootWaitTimeoutMs;
   let problem = await check();
   while (problem) {
+    if (isGone(run, machine)) throw new AppError('not-found', `${Name} was removed`);
     if (clock.monotonicMs() >= endMs)
       throw new AppError(
         'timeout',
@@ -265,6 +272,7 @@ export async function awaitCanceledReboot(run: RebootRun, turn: Turn): Promise<v
     { everyMs: rebootPollMs, forMs: rebootWaitTimeoutMs },
     async () =>
       run.stored().IsUndoCanceled ||
+      isGone(run, turn) ||
       hasReturned(context, turn, (await machineStatus(context, turn, signal)).BootID),
   );
   await run.waitFor(`${turn.Name} to come back`, returned);
@@ -307,6 +315,15 @@ function servingProblem(
     if (length < wanted) return `${length} of ${wanted} instances of ${groupName(each)} are healthy`;
   }
   return '';
+}
+
+/** Ends the turn of a machine that was removed, or skips it. */
+export async function skipRemoved(run: RebootRun, { ID, Name }: MachineRef): Promise<void> {
+  await run.warn(`${Name} was removed from the cluster, so its turn has ended`);
+  await run.save((tx) => {
+    updateOperation(tx, run.id, { Holds: [] });
+    return { Turn: null, Rebooted: [...new Set([...(run.stored().Data.Rebooted ?? []), ID])] };
+  });
 }
 
 /** Carries out the stored phase of a turn, and stores the next. */

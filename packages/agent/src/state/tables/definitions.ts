@@ -350,6 +350,7 @@ const tableDefinitions = {
     indexes: { namespace: (row: ImageBlobRow) => row.Namespace },
   },
   projects: { key: (row) => jobKey(row.Namespace, row.ID), indexes: {} },
+  machineContacts: { key: (row) => row.ID, indexes: {} },
   exposures: { key: (row) => row.ID, indexes: {} },
   releaseDrafts: { key: (row) => row.OperationID, indexes: {} },
   notifyTargets: named,

@@ -54,6 +54,7 @@ import type {
   IngressSecretRow,
   IngressSettingsRow,
 } from './ingress-rows.ts';
+import type { MachineContactRow } from './machine-rows.ts';
 import type { MeshAuthorityRow } from './mesh-rows.ts';
 import type {
   NetworkAddressRow,
@@ -250,6 +251,7 @@ export interface TableRows {
   notifyMessages: NotifyMessageRow;
   deletions: DeletionRow;
   exposures: ExposureRow;
+  machineContacts: MachineContactRow;
   appliedObjects: AppliedObjectRow;
   gitSources: GitSourceRow;
   projects: ProjectRow;
@@ -349,6 +351,7 @@ export const tableNames = [
   'projects',
   'releaseDrafts',
   'exposures',
+  'machineContacts',
   'images',
   'imageBlobs',
 ] as const satisfies readonly TableName[];

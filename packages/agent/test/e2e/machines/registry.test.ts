@@ -235,7 +235,7 @@ async function atTheAgent({ server, client, red, blue }: Cluster): Promise<void>
   await api(`${maintenance}false`, red.token, 'PUT');
   await red.shows('service info web', /passing$/m);
 
-  const operator = readFileSync(join(server.data, 'operator-token'), 'utf8').trim();
+  const operator = readFileSync(join(server.data, 'machine-token'), 'utf8').trim();
   const agents = async (name: string): Promise<string[]> =>
     (JSON.parse((await api(`catalog/service/${name}`, operator))[1]) as Record<string, string>[])
       .map(
@@ -272,10 +272,6 @@ async function browserAndRenewal({ server, client, red }: Cluster): Promise<void
   await server.ok(['acl', 'token', 'delete', AccessorID]);
   red.expire();
   await red.fails('job status', /its ACL token was deleted or has expired.*serai context invite/);
-
-  cpSync(join(server.home, '.config/serai'), join(client.home, 'copy'), { recursive: true });
-  const copy = await client.serai(['node', 'status'], { SERAI_CONTEXT: join(client.home, 'copy') });
-  assert.deepEqual([copy.code, copy.stderr], [0, '']);
 }
 
 test('invited tenants see and control the health of their own services', {

@@ -127,7 +127,7 @@ test("tasks discover and track their namespace's services by name and by templat
   const [server, client, spare] = await bootMachines(t);
   startHostResolver(client);
   await server.ok(['up', ...server.place()]);
-  const operator = { CONSUL_HTTP_TOKEN: readFileSync(join(server.data, 'operator-token'), 'utf8').trim() };
+  const operator = { CONSUL_HTTP_TOKEN: readFileSync(join(server.data, 'machine-token'), 'utf8').trim() };
   const run = async (args: readonly string[], env: Readonly<Record<string, string>>): Promise<string> => {
     const { code, stdout, stderr } = await server.serai(args, env);
     assert.equal(code, 0, `serai ${args.join(' ')}:\n${stdout}${stderr}`);

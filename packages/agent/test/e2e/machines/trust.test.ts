@@ -173,8 +173,10 @@ test('up, join, job run and revoke send no plaintext, and a revoked holder loses
   );
   assert.ok(connected(server).has(c1.address));
   // Also run a CLI command over the network.
-  const context = join(server.home, '.config', 'serai');
-  const remote = await c2.serai(['job', 'inspect', 'moves'], { SERAI_CONTEXT: context });
+  const invitation = await server.ok(['context', 'invite', '-viewer=default', 'remote']);
+  const env = { SERAI_CONTEXT: join(directory, 'remote') };
+  assert.equal((await c2.serai(invitation.trim().split(' ').slice(1), env)).code, 0);
+  const remote = await c2.serai(['job', 'inspect', 'moves'], env);
   assert.match(remote.stdout, new RegExp(jobMark), remote.stderr);
 
   const id = /^([0-9a-f]{8}) .* c1 /m.exec(await server.ok(['node', 'status']))?.[1] ?? '';

@@ -2,8 +2,8 @@
 // Tests the CLI's certificate against an HTTPS server that requests client certificates and issues new ones.
 
 import assert from 'node:assert/strict';
-import { X509Certificate } from 'node:crypto';
-import { mkdir, mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises';
+import { hash, X509Certificate } from 'node:crypto';
+import { mkdir, mkdtemp, readdir, readFile, readlink, rm, symlink, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -17,10 +17,10 @@ import { saveAgentContext } from '../../../src/cli/agent/save-context.ts';
 import { apiFlags } from '../../../src/cli/api-flags.ts';
 import type { CommandContext } from '../../../src/cli/command.ts';
 import { connect } from '../../../src/cli/connection/api.ts';
-import { renewContext, saveContext } from '../../../src/cli/connection/renewal.ts';
+import { renewContext } from '../../../src/cli/connection/renewal.ts';
 import { readContext, type SavedContext, writeContext } from '../../../src/cli/context/saved-context.ts';
 import { parseFlags } from '../../../src/cli/flags.ts';
-import { backdateMs, requestedKey, roleName, signCertificate } from '../../../src/pki/index.ts';
+import { requestedKey, roleName, signCertificate } from '../../../src/pki/index.ts';
 import { FakeTerminal, TestCa, VirtualClock } from '../../../src/testing/index.ts';
 
 const hourMs = 3_600_000;
@@ -33,10 +33,6 @@ interface Fake {
   readonly asked: { readonly by: string; readonly body: { readonly Label: string } }[];
   /** Whether the server responds with an error. */
   broken: boolean;
-  /** The error with which the ACL bootstrap fails. */
-  bootstrapError: string;
-  /** Labels for which certificates are no longer issued. */
-  readonly revoked: Set<string>;
   /** The CA that signs new certificates. */
   issuer: TestCa;
   /** Makes the listener present a certificate from `issuer`, and request client certificates from that CA. */
@@ -52,8 +48,6 @@ async function fake(t: TestContext): Promise<Fake> {
   const state: Omit<Fake, 'address' | 'takeOver'> = {
     asked: [],
     broken: false,
-    bootstrapError: 'ACL bootstrap already done (reset index: 12)',
-    revoked: new Set(),
     issuer: ca,
   };
   const server = createServer(
@@ -68,8 +62,6 @@ async function fake(t: TestContext): Promise<Fake> {
         let text = '';
         for await (const chunk of request) text += String(chunk);
         const by = (request.socket as TLSSocket).getPeerCertificate().subject.CN;
-        if (request.url === '/v1/acl/bootstrap')
-          return void response.writeHead(500).end(state.bootstrapError);
         if (request.url === '/v1/acl/token/self')
           return void response
             .writeHead(request.headers['x-nomad-token'] === validToken ? 200 : 403)
@@ -77,11 +69,7 @@ async function fake(t: TestContext): Promise<Fake> {
         if (request.url !== '/v1/pki/cli') return void response.end('[]');
         state.asked.push({ by: String(by), body: JSON.parse(text) });
         if (state.broken) return void response.writeHead(500).end('No cluster leader');
-        const { RequestPEM, Label } = JSON.parse(text) as { RequestPEM: string; Label: string };
-        if (state.revoked.has(Label))
-          return void response
-            .writeHead(403, { 'X-Serai-Reason': 'label-revoked' })
-            .end(`cli ${Label} was revoked; use another label`);
+        const { RequestPEM } = JSON.parse(text) as { RequestPEM: string };
         const nowMs = systemClock.nowMs();
         const CertificatePEM = await signCertificate(
           {
@@ -197,8 +185,15 @@ test('a command that keeps running follows a CA rotation that another command ha
   assert.equal(await request(), 200);
   server.issuer = await TestCa.create();
   await server.takeOver();
-  await putServerFiles(before.dataDir, server.issuer);
-  await saveContext(before);
+  const renewed = await server.issuer.issue({ role: 'cli' });
+  await writeContext(
+    { ...before, expiresMs: before.expiresMs + hourMs },
+    {
+      ca: server.issuer.issuer.certificatePem,
+      certificate: renewed.certificatePem,
+      key: new Secret(renewed.keyPem),
+    },
+  );
   // Two requests, so that at least one needs a new connection.
   assert.deepEqual(await Promise.all([request(), request()]), [200, 200]);
 });
@@ -206,11 +201,9 @@ test('a command that keeps running follows a CA rotation that another command ha
 test('a running command tries again after it failed to replace an expired certificate', async (t) => {
   const server = await fake(t);
   const before = await saved(t, server, { expiresMs: systemClock.nowMs() - 1000 });
-  await putServerFiles(before.dataDir);
   const { request } = runningCommand(t, before);
-  server.broken = true;
-  await assert.rejects(request(), /could not be replaced: .*; try again/);
-  server.broken = false;
+  await assert.rejects(request(), /could not be replaced/);
+  await putServerFiles(before.dataDir);
   assert.equal(await request(), 200);
 });
 
@@ -233,16 +226,30 @@ test('an early renewal that fails, as during a change of the CA, is due at the n
   assert.equal(readContext({ SERAI_CONTEXT: before.directory })?.renewAtMs, 0);
 });
 
-test("an expired certificate is replaced using the local server's certificate", async (t) => {
+test("on a server's machine, a renewal replaces the context's own certificate with the server's", async (t) => {
   const server = await fake(t);
   const before = await saved(t, server, { expiresMs: systemClock.nowMs() - 1 });
   await putServerFiles(before.dataDir);
-  const key = await readFile(before.clientKey, 'utf8');
-  await renewContext(before, { clock: systemClock, ui: new FakeTerminal() });
-  const after = readContext({ SERAI_CONTEXT: before.directory });
-  assert.ok(after && after.expiresMs > systemClock.nowMs());
-  assert.equal(server.asked[0]?.by, 'server.global.nomad');
-  assert.notEqual(await readFile(after.clientKey, 'utf8'), key, 'with a key of its own');
+  assert.equal(await runningCommand(t, before).request(), 200);
+  assert.equal(
+    readContext({ SERAI_CONTEXT: before.directory })?.clientKey,
+    join(before.dataDir, 'server/pki/key.pem'),
+  );
+  assert.ok(!(await readdir(before.directory)).includes('cli-key.pem'));
+});
+
+test("a command on a server that keeps running follows the server's new CA", async (t) => {
+  const server = await fake(t);
+  const before = await saved(t, server, {});
+  await putServerFiles(before.dataDir);
+  const { clock, request } = runningCommand(t, before);
+  assert.equal(await request(), 200);
+  server.issuer = await TestCa.create();
+  await server.takeOver();
+  await putServerFiles(before.dataDir, server.issuer);
+  await clock.advance(60_000);
+  assert.deepEqual(await Promise.all([request(), request()]), [200, 200]);
+  assert.equal(server.asked.length, 0);
 });
 
 test('an expired certificate on another machine is an error that explains the fix', async (t) => {
@@ -250,99 +257,59 @@ test('an expired certificate on another machine is an error that explains the fi
   const before = await saved(t, server, { expiresMs: systemClock.nowMs() - 1 });
   await assert.rejects(
     renewContext(before, { clock: systemClock, ui: new FakeTerminal() }),
-    /context\.json has expired and could not be replaced: .*"serai up" on the server's machine/,
+    /context\.json has expired and could not be replaced: .*"serai context invite"/,
   );
   assert.equal(server.asked.length, 0);
 });
 
-test('the first certificate is saved with owner-only permissions', async (t) => {
+/** A local server with ACLs, and a context of 0.6.0 for it that has this token. */
+async function withOldContext(t: TestContext, token: string) {
   const server = await fake(t);
-  const at = await directory(t);
-  await putServerFiles(at);
-  const of = { address: server.address, region: 'global', serverName: 'server.global.nomad', dataDir: at };
-  const made = await saveContext({ ...of, directory: join(at, 'c') });
-  for (const path of [made.caCert, made.clientCert, made.clientKey])
-    assert.equal((await stat(path)).mode & 0o777, 0o600);
-  const certificate = await holderOf(made);
-  assert.equal(made.expiresMs, certificate.validToDate.getTime());
-  const middleMs = (certificate.validFromDate.getTime() + backdateMs + made.expiresMs) / 2;
-  assert.equal(made.renewAtMs, middleMs);
-});
-
-test("after a revocation, the server's owner gets a new certificate under a different label", async (t) => {
-  const server = await fake(t);
-  const at = await directory(t);
-  await putServerFiles(at);
-  const of = { address: server.address, region: 'global', serverName: 'server.global.nomad', dataDir: at };
-  await saveContext({ ...of, directory: join(at, 'c') });
-  const label = server.asked[0]?.body.Label ?? '';
-  server.revoked.add(label);
-  await saveContext({ ...of, directory: join(at, 'c') });
-  const [refused = '', other = ''] = server.asked.slice(1).map(({ body }) => body.Label);
-  assert.equal(refused, label);
-  assert.equal(other, `${label}.2`);
-  await saveContext({ ...of, directory: join(at, 'c') });
-  assert.equal(server.asked.at(-1)?.body.Label, other, 'no third one');
-});
-
-test('after a snapshot restore, a context is saved only once the agent serves the restored CA', async (t) => {
-  const server = await fake(t);
-  const dataDir = await directory(t);
-  await putServerFiles(dataDir);
-  server.issuer = await TestCa.create();
-  const env = { SERAI_CONTEXT: join(dataDir, 'context') };
-  const clock = new VirtualClock(systemClock.nowMs());
-  const context = { ui: new FakeTerminal(), env, clock, signal: t.signal } as unknown as CommandContext;
-  const agent = {
-    role: 'server',
-    region: 'global',
-    ownCa: true,
-    config: { acl: { enabled: false }, advertised: { rpc: '127.0.0.1:4647' } },
-    address: server.address,
-    serverName: 'server.global.nomad',
-  } as unknown as LocalAgent;
-  const saving = saveAgentContext(context, dataDirLayout(dataDir), agent);
-  await clock.waitForTimers(1);
-  assert.equal(readContext(env), undefined, 'nothing that does not work');
-  await putServerFiles(dataDir, server.issuer);
-  await server.takeOver();
-  await clock.advance(1_000);
-  assert.equal(await saving, env.SERAI_CONTEXT);
-  const { client } = connect(context, parseFlags(apiFlags, []).flags);
-  assert.equal((await client.raw({ method: 'GET', path: '/v1/jobs' })).status, 200);
-});
-
-/** A local server with ACLs, whose token is only in the saved context. */
-async function withSavedToken(t: TestContext) {
-  const dataDir = await directory(t);
+  const { dataDir, directory } = await saved(t, server, { token: new Secret(token) });
   await putServerFiles(dataDir);
   const pki = (name: string): string => join(dataDir, 'server', 'pki', name);
-  const env = { SERAI_CONTEXT: join(dataDir, 'context') };
-  const save = (server: Fake, variables = {}) =>
+  const env = { SERAI_CONTEXT: directory };
+  const save = ({ address }: Fake = server) =>
     saveAgentContext(
-      {
-        ui: new FakeTerminal(),
-        env: { ...env, ...variables },
-        clock: systemClock,
-      } as unknown as CommandContext,
+      { ui: new FakeTerminal(), env, clock: systemClock } as unknown as CommandContext,
       dataDirLayout(dataDir),
       {
         role: 'server',
         region: 'global',
         ownCa: true,
-        address: server.address,
+        address,
         serverName: 'server.global.nomad',
-        config: { acl: { enabled: true }, advertised: { rpc: '127.0.0.1:4647' } },
+        config: { acl: { enabled: true }, tls: { joinTokenFile: '' } },
         files: { caCert: pki('ca.pem'), clientCert: pki('certificate.pem'), clientKey: pki('key.pem') },
       } as unknown as LocalAgent,
+      'agent',
     );
-  const server = await fake(t);
-  assert.equal(await save(server, { NOMAD_TOKEN: validToken }), env.SERAI_CONTEXT);
-  return { env, server, save };
+  const backups = async () =>
+    (await readdir(join(directory, '..'))).filter((name) => name.includes('.replaced-'));
+  return { env, dataDir, directory, save, backups };
 }
 
-test('a context that holds the only token follows its agent to a new address', async (t) => {
-  const { env, save } = await withSavedToken(t);
+test('during an upgrade, the context keeps working without its copy of operator-token', async (t) => {
+  const { env, dataDir, directory, save, backups } = await withOldContext(t, validToken);
+  await writeFile(join(dataDir, 'operator-token'), `${validToken}\n`, { mode: 0o600 });
+  await save();
+  assert.equal(await readlink(join(directory, 'token')), join(dataDir, 'machine-token'));
+  assert.equal(readContext(env)?.token?.reveal(), validToken);
+  assert.deepEqual(await backups(), []);
+});
+
+test('the copy of operator-token also goes if the agent has deleted that file first', async (t) => {
+  const { env, dataDir, save, backups } = await withOldContext(t, validToken);
+  await writeFile(join(dataDir, 'operator-token.sha256'), hash('sha256', validToken), { mode: 0o600 });
+  await writeFile(join(dataDir, 'in-memory'), 'of-the-machine\n', { mode: 0o600 });
+  await symlink('in-memory', join(dataDir, 'machine-token'));
+  await save();
+  assert.equal(readContext(env)?.token?.reveal(), 'of-the-machine');
+  assert.deepEqual(await backups(), []);
+});
+
+test("a token that a person has saved in a server's context stays, and follows its agent to a new address", async (t) => {
+  const { env, save } = await withOldContext(t, validToken);
   const moved = await fake(t);
   await save(moved);
   assert.deepEqual(
@@ -351,8 +318,9 @@ test('a context that holds the only token follows its agent to a new address', a
   );
 });
 
-test('a context is saved while the authoritative region is unreachable', async (t) => {
-  const { env, server, save } = await withSavedToken(t);
-  server.bootstrapError = 'No path to region';
-  assert.equal(await save(server), env.SERAI_CONTEXT);
+test('a saved token that the cluster does not know is moved to a backup', async (t) => {
+  const { dataDir, directory, save, backups } = await withOldContext(t, 'of-another-cluster');
+  await save();
+  assert.equal(await readlink(join(directory, 'token')), join(dataDir, 'machine-token'));
+  assert.equal((await backups()).length, 1);
 });

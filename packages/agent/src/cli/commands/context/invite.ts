@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { contextJoinCommand, ensureRolePolicy, namespaceRoles, routes } from '@serai/api';
+import { contextJoinCommand, ensureRolePolicy, invitationAddress, namespaceRoles, routes } from '@serai/api';
 import { AppError, UsageError } from '#base';
 import { defineCommand } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
@@ -62,7 +62,8 @@ join-token delete" withdraws it. To end a context's access later, delete its ACL
       throw new UsageError(
         'choose what the context may do: either -viewer, -deployer, -policy and -role, or -management',
       );
-    const { client } = connect(context, flags);
+    const api = connect(context, flags);
+    const { client } = api;
     for (const { role, namespace } of readyMade) {
       const outcome = await attempting(
         `Error creating the ${role} role`,
@@ -87,7 +88,7 @@ join-token delete" withdraws it. To end a context's access later, delete its ACL
       TTL: flags.durationMs('ttl') * 1e6,
       Uses: 1,
     };
-    const leader = await client.value(routes.status.leader, {});
+    const server = await invitationAddress(client, new URL(await api.reachableAddress()).hostname);
     const { Token, Stub, Warnings } = await attempting(
       'Error creating the invitation',
       client.value(routes.pki.createJoinToken, { body }),
@@ -97,7 +98,7 @@ join-token delete" withdraws it. To end a context's access later, delete its ACL
     for (const warning of Warnings ?? []) context.ui.warn(`==> WARNING: ${warning}`);
     context.ui.warn(`Invitation ${Stub?.ID} works once and expires ${expires}. On the other machine, run:`);
     // Only the command goes to standard output, for scripts.
-    context.ui.output(contextJoinCommand(Token, leader, { region: Stub?.Region, namespace }));
+    context.ui.output(contextJoinCommand(Token, server, { region: Stub?.Region, namespace }));
     return 0;
   },
 });

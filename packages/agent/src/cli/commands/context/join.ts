@@ -188,7 +188,8 @@ async function join(
     },
     { ca: issued.caPem, certificate: issued.certificatePem, key: keyPem(key) },
   );
-  await writeKnownServers(directory, { others: otherServerUrls(address, servers), atMs: clock.nowMs() });
+  // These are the addresses for peers. The next request fetches those for operators too.
+  await writeKnownServers(directory, { others: otherServerUrls(address, servers), atMs: 0 });
   if (backup !== undefined)
     ui.warn(`==> The previous CLI context was replaced. To use its backup: SERAI_CONTEXT=${backup}`);
   return { address, directory };

@@ -2,20 +2,20 @@
 
 import { readFile } from 'node:fs/promises';
 import { hostname } from 'node:os';
-import { routes } from '@serai/api';
+import { type ApiClient, routes } from '@serai/api';
 import { AppError, joinHostPort, shellQuote, splitHostPort, UsageError } from '#base';
 import { addMachines, type Cluster, type Machine } from '#provision';
 import { setupFlags } from '../../agent/setup-flags.ts';
 import { type CommandContext, defineCommand, type FlagsOf, incompleteExitCode } from '../../command.ts';
 import { apiSettings } from '../../connection/settings.ts';
-import { readSavedHosts } from '../../context/saved-hosts.ts';
 import { attempting } from '../../failure.ts';
 import { parseFlags } from '../../flags.ts';
-import { confirmNamedLoss } from '../../guard.ts';
+import { confirmNamedLoss, confirmUnnamedLoss } from '../../guard.ts';
 import { tryConnect } from '../../join/ports.ts';
 import { command as contextJoin } from '../context/join.ts';
-import { allMembers, clientFor, clusterOf, clusterOverSsh, isConnected } from './cluster.ts';
-import { loginFlags, rememberMachines, requireContextDirectory, withMachines } from './logins.ts';
+import { clientFor, clusterOf, clusterOverSsh, isConnected, refreshKnownServers } from './cluster.ts';
+import { readPendingHosts, rememberMachines } from './contacts.ts';
+import { loginFlags, requireContextDirectory, withMachines } from './logins.ts';
 
 const newClusterAdvice = 'To create another cluster instead, set SERAI_CONTEXT to a new directory.';
 
@@ -31,8 +31,11 @@ The machines join the cluster that this CLI is connected to, which needs a manag
 of a server among the hosts, or else the first host creates a cluster, which needs -server. This CLI is then connected to it.
 
 All hosts are inspected before any is changed. Each server gets an address that all named machines reach, a private one
-if possible. A machine that is a member already keeps its version and settings, so after an interruption, run the same
-command again. It exits with 2 if a member differs from the flags, or a new machine can't run containers.`,
+if possible. A machine that is a member already keeps its version and role, so after an interruption, run the same
+command again. If it differs from -ingress, -raw-exec, -datacenter or -node-pool, it gets those settings, and its agent
+restarts, one machine at a time. An omitted flag changes nothing.
+
+It exits with 2 if a member still differs from the flags, or a new machine can't run containers.`,
   flags: {
     server: {
       kind: 'bool',
@@ -44,7 +47,10 @@ command again. It exits with 2 if a member differs from the flags, or a new mach
     'node-pool': setupFlags['node-pool'],
     'raw-exec': setupFlags['raw-exec'],
     ...loginFlags,
-    yes: { kind: 'bool', help: 'Do not ask before changing a cluster that exists.' },
+    yes: {
+      kind: 'bool',
+      help: 'Do not ask before changing a cluster that exists, or the settings of its members.',
+    },
   },
   usesApi: true,
   flagsAnywhere: true,
@@ -54,7 +60,7 @@ command again. It exits with 2 if a member differs from the flags, or a new mach
       throw new UsageError('-no-client requires -server, and excludes -ingress');
     const directory = requireContextDirectory(context);
     const connected = await connectedCluster(context, flags);
-    const saved = readSavedHosts(directory);
+    const saved = readPendingHosts(directory);
     if (!connected && saved[0] && !saved.some(({ destination }) => args.includes(destination)))
       throw new AppError(
         'conflict',
@@ -63,41 +69,53 @@ command again. It exits with 2 if a member differs from the flags, or a new mach
 
     if (connected) ui.output(`==> Using the cluster at ${connected.address}. ${newClusterAdvice}`);
 
-    const approve = async (lines: readonly string[]): Promise<boolean> => {
+    const approve = async (
+      lines: readonly string[],
+      reconfigured: readonly string[] = [],
+    ): Promise<boolean> => {
       ui.output(['==> Plan', ...lines].join('\n    '));
       const notice = connected ? [`This changes the cluster at ${connected.address}.`] : [];
-      await confirmNamedLoss(context, notice, flags.bool('yes') || flags.bool('dry-run'));
+      const changes = reconfigured.map((name) => `This changes the settings of ${name}, which is a member.`);
+      const guard = changes.length > 0 ? confirmUnnamedLoss : confirmNamedLoss;
+      await guard(context, [...notice, ...changes], flags.bool('yes') || flags.bool('dry-run'));
       ui.output(flags.bool('dry-run') ? '==> Dry run: nothing was changed' : '==> Setting up');
       return !flags.bool('dry-run');
     };
 
-    return await withMachines(context, flags, { destinations: args }, async (session, machines) => {
-      const added = await addMachines(session, machines, {
-        isServer: flags.bool('server'),
-        runsTasks: !flags.bool('no-client'),
-        hasIngress: flags.bool('ingress'),
-        region: apiSettings(flags, context.env).region || 'global',
-        flags: agentFlags(flags),
-        connected,
-        clusterOf: (host) => clusterOverSsh(context, host),
-        approve,
-        onReady: (ready) =>
-          rememberMachines(directory, ready, connected?.memberIds ?? saved.map(({ id }) => id)),
-      });
-      if (!added) return 0;
+    return await withMachines(
+      context,
+      flags,
+      { destinations: args, packages: flags.list('package') },
+      async (session, machines) => {
+        const added = await addMachines(session, machines, {
+          isServer: flags.bool('server'),
+          runsTasks: !flags.bool('no-client'),
+          hasIngress: flags.bool('ingress'),
+          region: apiSettings(flags, context.env).region || 'global',
+          flags: agentFlags(flags),
+          connected,
+          clusterOf: (host) => clusterOverSsh(context, host),
+          approve,
+          onReady: (ready) => rememberMachines(connected?.client, directory, ready),
+        });
+        if (!added) return 0;
 
-      const server = added.find(({ facts }) => facts.agent?.serverId);
-      if (!connected && server) await connectCli(context, server);
-      const shortfalls = added.flatMap(({ host, shortfalls }) =>
-        shortfalls.map((text) => `==> ${host.name}: ${text}`),
-      );
-      for (const line of shortfalls) ui.error(line);
-      if (shortfalls.length > 0) return incompleteExitCode;
-      ui.output(
-        '==> The machines are ready. "serai machine list" shows them, and "serai attention" any problems.',
-      );
-      return 0;
-    });
+        const server = added.find(({ facts }) => facts.agent?.serverId);
+        if (!connected && server) await connectCli(context, server);
+        const client = clientFor(context, flags);
+        await rememberMachines(client, directory, []);
+        await refreshKnownServers(client);
+        const shortfalls = added.flatMap(({ host, shortfalls }) =>
+          shortfalls.map((text) => `==> ${host.name}: ${text}`),
+        );
+        for (const line of shortfalls) ui.error(line);
+        if (shortfalls.length > 0) return incompleteExitCode;
+        ui.output(
+          '==> The machines are ready. "serai machine list" shows them, and "serai attention" any problems.',
+        );
+        return 0;
+      },
+    );
   },
 });
 
@@ -114,7 +132,7 @@ interface ConnectedCluster {
   readonly cluster: Cluster;
   readonly address: string;
   readonly caPem: string;
-  readonly memberIds: readonly string[];
+  readonly client: ApiClient;
 }
 
 /** Returns the cluster that this CLI is connected to, if any. @throws AppError if it can't admit machines */
@@ -130,9 +148,8 @@ async function connectedCluster(
     // This needs the same permission as creating a join token.
     await client.value(routes.pki.joinTokens, {});
     const cluster = clusterOf(context, client);
-    const { servers, nodes } = await allMembers(cluster, client);
     const caPem = tls.caCert === '' ? '' : await readFile(tls.caCert, 'utf8');
-    return { cluster, address, caPem, memberIds: [...servers, ...nodes].map(({ ID }) => ID) };
+    return { cluster, address, caPem, client };
   } catch (error) {
     return await attempting(`cannot add machines to the cluster at ${address}`, Promise.reject(error));
   }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// The requests of `machine add` and `machine upgrade` to a cluster, sent from here or through a server's own CLI.
+// The requests of the `machine` commands to a cluster, sent from here or through a server's own CLI.
 
-import { ApiClient, type ApiTransport, routes, unlessStatus } from '@serai/api';
+import { ApiClient, ApiError, type ApiTransport, routes, unlessStatus } from '@serai/api';
 import { AppError, Secret, shellQuote } from '#base';
 import type { Cluster, Machine, Members } from '#provision';
 import { deadline } from '#rpc';
@@ -27,6 +27,11 @@ export function clientFor(context: CommandContext, flags: Flags<ApiFlag>): ApiCl
     { region: apiSettings(flags, context.env).region, namespace: 'default', token: '' },
     { transport },
   );
+}
+
+/** Has the context store the servers to fail over to, as any request for the members does. A failure changes nothing. */
+export async function refreshKnownServers(client: ApiClient): Promise<void> {
+  await client.value(routes.agent.members, {}).catch(() => {});
 }
 
 /** Whether a saved context, a flag or the environment names a cluster. */
@@ -87,4 +92,11 @@ export function clusterOverSsh(context: CommandContext, host: Machine['host']): 
     return withText({ status: Number(status), headers: {} }, output.slice(0, output.indexOf('\n* ')));
   };
   return clusterOf(context, new ApiClient({ region: '', namespace: '', token: '' }, { transport }));
+}
+
+/** Rethrows the error of a request, as a sentence if the servers refuse it. */
+export function explainRefusal(error: unknown): never {
+  if (error instanceof ApiError && [400, 404, 409].includes(error.status))
+    throw new Error(error.text.trim(), { cause: error });
+  throw error;
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// What `machine add` and `machine upgrade` share: their flags, their logins, and the list of known hosts.
+// What `machine add`, `upgrade` and `remove` share: their flags and their logins.
 
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -8,7 +8,6 @@ import { AppError, localPlatform, Secret, UsageError } from '#base';
 import { forEachMachine, inspect, type Machine, type Session, SshHost } from '#provision';
 import type { CommandContext } from '../../command.ts';
 import { contextDirectory } from '../../context/saved-context.ts';
-import { saveHosts } from '../../context/saved-hosts.ts';
 import type { FlagSpecs, Flags } from '../../flags.ts';
 import { askHidden } from '../../input.ts';
 
@@ -32,7 +31,7 @@ export const loginFlags = {
   'dry-run': { kind: 'bool', help: 'Inspect the hosts and print the plan, but change nothing.' },
 } as const satisfies FlagSpecs;
 
-type LoginFlags = Flags<keyof typeof loginFlags>;
+type LoginFlags = Flags<'sudo-password-file'>;
 
 /** Logs in to all hosts and inspects them, runs `work`, and logs out. An `optional` host is skipped if its login fails. */
 export async function withMachines<T>(
@@ -41,7 +40,12 @@ export async function withMachines<T>(
   {
     destinations,
     optional = [],
-  }: { readonly destinations: readonly string[]; readonly optional?: readonly string[] },
+    packages = [],
+  }: {
+    readonly destinations: readonly string[];
+    readonly optional?: readonly string[];
+    readonly packages?: readonly string[];
+  },
   work: (session: Session, machines: readonly [Machine, ...Machine[]]) => Promise<T>,
 ): Promise<T> {
   const { ui, env, clock, signal } = context;
@@ -50,7 +54,7 @@ export async function withMachines<T>(
   const session: Session = {
     clock,
     signal,
-    packages: flags.list('package').map((path) => resolve(context.cwd, path)),
+    packages: packages.map((path) => resolve(context.cwd, path)),
     report: (text, host) => ui.output(host ? `    ${host.name}: ${text}` : `==> ${text}`),
   };
   const passwordFor = await passwordSource(context, flags);
@@ -122,18 +126,4 @@ export function requireContextDirectory({ env }: CommandContext): string {
   const directory = contextDirectory(env);
   if (directory === undefined) throw new UsageError(`set ${localPlatform.homeVariable} or SERAI_CONTEXT`);
   return directory;
-}
-
-/** Saves how the machines were reached. `members` has the IDs of the cluster's other agents. */
-export function rememberMachines(
-  directory: string,
-  machines: readonly Machine[],
-  members: readonly string[],
-): Promise<void> {
-  const hosts = machines.map(({ host, facts: { agent } }) => ({
-    destination: host.name,
-    id: agent?.serverId || agent?.nodeId || '',
-    serverAddress: (agent?.serverId && host.address) || '',
-  }));
-  return saveHosts(directory, hosts, members);
 }

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { ApiError, routes } from '@serai/api';
+import { routes } from '@serai/api';
 import { defineCommand, incompleteExitCode } from '../../command.ts';
 import { connect } from '../../connection/api.ts';
 import { confirmNamedLoss } from '../../guard.ts';
 import { followOperation, outcomeOf } from '../../operations/follow.ts';
 import { shortId } from '../../output/format.ts';
+import { explainRefusal } from './cluster.ts';
 
 /** The `serai machine reboot` command. */
 export const command = defineCommand({
@@ -64,10 +65,3 @@ in the systemd unit serai.service.`,
     return code;
   },
 });
-
-/** Rethrows the error of a request, as a sentence if the servers refuse it. */
-function explainRefusal(error: unknown): never {
-  if (error instanceof ApiError && [400, 409].includes(error.status))
-    throw new Error(error.text.trim(), { cause: error });
-  throw error;
-}

@@ -16,12 +16,12 @@ import { AppError, makeDurableDirectory, retry, UsageError } from '#base';
 import { checkClusterComposeDefaults } from '#model';
 import { findBreaks, planUpgrade, upgradeMachines } from '#provision';
 import { type CommandContext, defineCommand, incompleteExitCode } from '../../command.ts';
-import { readSavedHosts } from '../../context/saved-hosts.ts';
 import { formatTime, shortId } from '../../output/format.ts';
 import type { HeldLock } from '../../run-locked.ts';
 import { holdVariableLock } from '../var/lock.ts';
 import { allMembers, clientFor, clusterOf, isConnected } from './cluster.ts';
-import { loginFlags, rememberMachines, requireContextDirectory, withMachines } from './logins.ts';
+import { knownHosts, rememberMachines } from './contacts.ts';
+import { loginFlags, requireContextDirectory, withMachines } from './logins.ts';
 
 /** Time in milliseconds after which the lock of a command that was killed expires. */
 const lockTtlMs = 30_000;
@@ -31,7 +31,7 @@ export const command = defineCommand({
   usage: 'machine upgrade [options] [<host> …]',
   help: `
 Upgrades machines that have Serai's Debian package, over SSH. Tasks keep running. Without arguments, it upgrades the
-machines that were named in an earlier "serai machine add" or "upgrade" on this computer. It needs a management token.
+machines that any administrator has named in an earlier "serai machine add" or "upgrade". It needs a management token.
 
 The command saves a snapshot, and upgrades one machine at a time: the followers, the leader, and then the clients. Before
 it goes on, the machine must run the new build, and the cluster must be as healthy as before. It stops at the first
@@ -53,7 +53,7 @@ Without arguments, it exits with 2 if it has left out a machine, such as one tha
     const cluster = clusterOf(context, client);
     const { servers, nodes } = await allMembers(cluster, client);
     const ids = [...servers, ...nodes].map(({ ID }) => ID);
-    const saved = readSavedHosts(directory).filter(({ id }) => ids.includes(id));
+    const saved = (await knownHosts(client, directory)).filter(({ id }) => ids.includes(id));
     const destinations = args.length > 0 ? args : saved.map(({ destination }) => destination);
     if (destinations.length === 0)
       throw new UsageError(
@@ -70,7 +70,8 @@ Without arguments, it exits with 2 if it has left out a machine, such as one tha
     const { SchedulerConfig } = await client.value(routes.operator.schedulerConfiguration, {});
     if (SchedulerConfig) checkClusterComposeDefaults(SchedulerConfig);
 
-    return await withMachines(context, flags, { destinations, optional }, async (session, machines) => {
+    const logins = { destinations, optional, packages: flags.list('package') };
+    return await withMachines(context, flags, logins, async (session, machines) => {
       const plan = await planUpgrade(session, machines, await allMembers(cluster, client));
       session.report('Plan');
       for (const each of plan.done) session.report(`has ${each.package.path} already`, each.host);
@@ -84,11 +85,12 @@ Without arguments, it exits with 2 if it has left out a machine, such as one tha
         await reportBreaks(context, client);
 
       if (!flags.bool('dry-run')) {
-        await rememberMachines(directory, machines, ids);
+        await rememberMachines(client, directory, machines);
         await whileLocked(context, client, async (ensureLocked) => {
           if (plan.pending.length > 0) await saveSnapshot(context, client, directory);
           await upgradeMachines(session, cluster, plan, ensureLocked);
         });
+        await rememberMachines(client, directory, []);
       }
 
       session.report(

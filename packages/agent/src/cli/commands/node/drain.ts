@@ -102,7 +102,7 @@ function check(flags: FlagsOf<typeof command>, args: readonly string[]): void {
 }
 
 /** Names the allocations that a drain would stop although no other node has capacity for them. */
-function stranded(impact: Impact | undefined, followingVolumes: readonly string[]): string[] {
+export function stranded(impact: Impact | undefined, followingVolumes: readonly string[]): string[] {
   const waiting = (impact?.Allocations ?? []).filter(
     ({ ID, Fate, Replicated }) => Fate === 'waits' && !Replicated && !followingVolumes.includes(ID),
   );
@@ -122,7 +122,7 @@ function stranded(impact: Impact | undefined, followingVolumes: readonly string[
 }
 
 /** Says what stays on the machine, and is lost while it is off. */
-function soleRoles(impact: Impact | undefined): string[] {
+export function soleRoles(impact: Impact | undefined): string[] {
   const lines: string[] = [];
   if (impact?.OnlyServer)
     lines.push('This node is the only server: while it is off, nothing can be deployed or rescheduled.');
@@ -132,7 +132,7 @@ function soleRoles(impact: Impact | undefined): string[] {
 }
 
 /** Names the services that are down while they move. */
-function interrupted(impact: Impact | undefined): string[] {
+export function interrupted(impact: Impact | undefined): string[] {
   const lines = (impact?.Allocations ?? []).flatMap(({ Namespace, JobID, Group, StopsFirst }) =>
     StopsFirst ? `  job ${JobID} (${Namespace}), group ${Group}` : [],
   );

@@ -23,8 +23,8 @@ its allocations are rescheduled, its server leaves the cluster, and its certific
 volumes stay registered, so their jobs wait until the machine joins again or you delete the volumes. The command shows
 these effects first, and needs a management token.
 
-A running machine is never removed, so a name also works after a replacement has taken it. To retire a running
-machine, drain it and run "serai reset" on it.`,
+A running machine is never removed, so a name also works after a replacement has taken it. "serai machine
+remove" also retires a running machine, and deletes its keys.`,
   flags: guardFlags,
   usesApi: true,
   run: async (context, flags, args) => {

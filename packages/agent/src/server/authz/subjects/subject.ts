@@ -9,6 +9,7 @@ import {
   Job_Revert,
   Job_Scale,
   Job_Validate,
+  Machine_SetContacts,
   Node_Remove,
   Node_UpdateDrain,
   Node_UpdateEligibility,
@@ -119,6 +120,11 @@ const describers: ReadonlyMap<string, Describer> = new Map([
   })),
   describer(Node_UpdateDrain, ({ args }) => ({
     detail: args.DrainStrategy ? 'starts the drain' : 'ends the drain',
+  })),
+  describer(Machine_SetContacts, ({ args }) => ({
+    detail: sentence(
+      ...(args.Contacts ?? []).map(({ ID, Destination }) => `${ID.slice(0, 8)} at ${Destination}`),
+    ),
   })),
   describer(Node_Remove, ({ reply }) => (reply ? { objectName: reply.Name } : {})),
   describer(Node_UpdateEligibility, ({ args }) => ({ detail: args.Eligibility })),

@@ -10,6 +10,7 @@ import {
   type RpcMethod,
   ServerJoin_Claim,
   ServerJoin_Etcd,
+  ServerJoin_Hosts,
   ServerJoin_OperatorToken,
   ServerJoin_Rejoin,
   ServerJoin_Renew,
@@ -28,6 +29,7 @@ import {
   machineTokenId,
   putMachineToken,
   reserveAclBootstrap,
+  updateMachineContact,
 } from '#state';
 import { admitToken } from '../../acl/token.ts';
 import { ownEtcd } from '../../cluster/etcd-upgrade.ts';
@@ -76,6 +78,7 @@ export function serverJoinEndpoints(context: PkiContext): readonly Endpoint[] {
       return ownEtcd(context, Version);
     }),
     endpoint(ServerJoin_OperatorToken, (args, rpc) => registerMachineToken(context, args, rpc)),
+    endpoint(ServerJoin_Hosts, (args, rpc) => recordHosts(context, args, rpc)),
     endpoint(ServerJoin_Reset, (args, rpc) => recordReset(context, args, rpc)),
     endpoint(ServerJoin_Renew, (args, rpc) => unpack(Pki_Renew, args, rpc)),
     endpoint(ServerJoin_Claim, (args, rpc) => unpack(Join_Claim, args, rpc)),
@@ -156,6 +159,18 @@ async function registerMachineToken(
     reserveAclBootstrap(tx);
     putMachineToken(tx, { ...row, AccessorID: machineTokenId(ServerID), ServerID, SecretHash }, nowMs);
   });
+  return { Index: index };
+}
+
+async function recordHosts(
+  context: PkiContext,
+  { ServerID, Hosts }: Args<typeof ServerJoin_Hosts>,
+  rpc: ServerCall,
+): Promise<Reply<typeof ServerJoin_Hosts>> {
+  mustComeFrom(context, ServerID, rpc);
+  const { index } = await context.writes.write('store machine contacts', (tx) =>
+    updateMachineContact(tx, ServerID, { ServerID, Hosts: Hosts ?? [] }),
+  );
   return { Index: index };
 }
 

@@ -112,7 +112,7 @@ test('roles must have unique names and existing policies', async () => {
 test('bootstrapping works once, and once more for each reset index', async () => {
   const { store, write } = await state();
   const bootstrap = (id: string, reset: number): Promise<unknown> =>
-    write((tx) => bootstrapAcl(tx, token(id, { Type: 'management' }), reset));
+    write((tx) => bootstrapAcl(tx, token(id, { Type: 'management' }), { resetIndex: reset }));
   await bootstrap('a', 0);
   const index = aclBootstrap(store.snapshot())?.ResetIndex ?? 0;
   assert.ok(index > 0);

@@ -27,7 +27,7 @@ test('the bootstrap token is on the server that created the cluster, or on the o
   };
   const bootstrap = (AccessorID: string, Name: string) => {
     const token = { ...make(ACLToken, { AccessorID, Name, Type: 'management' }), SecretHash: AccessorID };
-    return write((tx) => bootstrapAcl(tx, token, aclBootstrap(tx)?.ResetIndex ?? 0));
+    return write((tx) => bootstrapAcl(tx, token, { resetIndex: aclBootstrap(tx)?.ResetIndex ?? 0 }));
   };
   const tokensOn = (...servers: string[]) =>
     servers.map((id) =>

@@ -112,7 +112,7 @@ export class GuideCluster {
 
   /** Reads a path of the catalog's API with the operator's token. */
   async catalog<T>(path: string): Promise<T> {
-    const header = '"X-Consul-Token: $(cat data/operator-token)"';
+    const header = '"X-Consul-Token: $(cat data/machine-token)"';
     return JSON.parse(await this.run(`curl -sSf -H ${header} '127.0.0.1:8500/v1/${path}'`)) as T;
   }
 

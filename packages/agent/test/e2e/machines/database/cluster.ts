@@ -48,7 +48,9 @@ export class DatabaseCluster {
     const all = [...(isFull ? images() : []), patroniImage(patroni)];
     cluster.#startDocker = await startDocker(t, machines, all, { keepsData: isFull });
     await machines.shell('serai up -ingress; serai namespace apply shop');
-    cluster.#operatorToken = (await machines.shell('cat /var/lib/serai/operator-token')).trim();
+    cluster.#operatorToken = (
+      await machines.shell("serai acl token create -type=management -t '{{.SecretID}}'")
+    ).trim();
     for (const node of nodes.slice(1)) await cluster.join(node);
     await cluster.inviteDeployer();
     return cluster;

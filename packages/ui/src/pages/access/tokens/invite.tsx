@@ -4,6 +4,7 @@
 import {
   contextJoinCommand,
   ensureRolePolicy,
+  invitationAddress,
   type NamespaceRole,
   namespaceRoles,
   parseDuration,
@@ -53,14 +54,14 @@ async function invite(
   namespace: string,
   span: string,
 ): Promise<Invitation> {
-  const leader = await client().value(routes.status.leader, {});
+  const server = await invitationAddress(client(), location.hostname);
   const outcome = await ensureRolePolicy(client(), role, namespace);
   if ('problem' in outcome) throw new Error(outcome.problem);
   const TokenTTL = parseDuration(span) ?? 0;
   const Grant = { Name, Management: false, Policies: [outcome.policy], Roles: null, TokenTTL };
   const body = { Role: 'cli', Grant, NodePool: '', NodeName: '', TTL: parseDuration('15m') ?? 0, Uses: 1 };
   const { Token, Stub, Warnings } = await client().value(routes.pki.createJoinToken, { body });
-  const command = contextJoinCommand(Token, leader, { region: Stub?.Region, namespace });
+  const command = contextJoinCommand(Token, server, { region: Stub?.Region, namespace });
   return { command, warnings: Warnings ?? [] };
 }
 

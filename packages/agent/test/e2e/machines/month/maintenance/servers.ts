@@ -96,7 +96,6 @@ async function restore(region: Region): Promise<void> {
   const before = region.pids();
   await region.type('s1', 'serai operator snapshot save $SHARE/backup.snap');
   await region.type('s1', 'cp /var/lib/serai/server/pki/sealing.key $SHARE/old-sealing.key');
-  const token = (await region.look('s1', 'cat ~/.config/serai/token')).trim();
   for (const name of ['s1', 's2']) await lose(region, name);
   await (await region.place('s3')).switchOff();
   region.note('s3 is off, too. A new machine has the name and the address of s1');
@@ -104,7 +103,7 @@ async function restore(region: Region): Promise<void> {
   await region.type('s1', 'serai up -no-client -name=s1');
   await region.type('s1', 'cat $SHARE/old-sealing.key >> /var/lib/serai/server/pki/sealing.key');
   await region.type('s1', 'serai operator snapshot restore $SHARE/backup.snap');
-  await region.type('s1', `NOMAD_TOKEN=${token} serai up`);
+  await region.type('s1', 'serai up');
   await (await region.place('s2')).switchOn();
   await region.join('s2');
   const last = await region.place('s3');

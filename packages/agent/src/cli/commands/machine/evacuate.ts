@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: MPL-2.0
+// Moves the volumes and allocations off a running machine that is being removed.
+
+import { type MachineRemovalPlan, routes } from '@serai/api';
+import { AppError } from '#base';
+import type { CommandContext } from '../../command.ts';
+import type { Api } from '../../connection/api.ts';
+import { DrainMonitor } from '../../monitor/drain-monitor.ts';
+import { drainWithVolumes, volumesToDrain } from '../backup/drain.ts';
+import { interrupted, soleRoles, stranded } from '../node/drain.ts';
+
+/** Milliseconds that load balancers get to notice a drained ingress before it stops. */
+const balancerDelayMs = 15_000;
+
+/** What moving a machine's work involves. */
+interface Evacuation {
+  readonly notes: readonly string[];
+  /** What would stay down. */
+  readonly outages: readonly string[];
+}
+
+/** Describes the evacuation of a node. */
+export async function previewEvacuation(api: Api, nodeId: string): Promise<Evacuation> {
+  const volumes = await volumesToDrain(api, nodeId);
+  const impact = await api.client.value(routes.overview.impact, { query: { action: 'drain', node: nodeId } });
+  const moves = volumes.map(
+    ({ Namespace, Name }) => `Volume ${Name} (${Namespace}) moves, and its jobs stop briefly.`,
+  );
+  const following = volumes.flatMap(({ AllocIDs }) => AllocIDs ?? []);
+  return {
+    notes: [...moves, ...interrupted(impact)],
+    outages: [...soleRoles(impact), ...stranded(impact, following)],
+  };
+}
+
+/**
+ * Returns once nothing runs on a node. The servers do the work, and a repetition waits for an earlier run's. The drain
+ * has no deadline, so it never forces. @throws Error if a volume can't move, or the drain is canceled
+ */
+export async function evacuate(context: CommandContext, api: Api, plan: MachineRemovalPlan): Promise<void> {
+  const { NodeID, Name, HasIngress } = plan;
+  const Meta = { message: 'serai machine remove' };
+  await drainWithVolumes(context, api, { NodeID, Deadline: 0, IgnoreSystemJobs: false, Meta });
+  await new DrainMonitor(api, context, { nodeId: NodeID, ignoreSystem: false }).follow();
+
+  if (HasIngress) {
+    context.ui.output('==> Waiting for load balancers to notice');
+    await context.clock.sleep(balancerDelayMs, context.signal);
+  }
+  const node = await api.client.value(routes.nodes.get, { params: { id: NodeID } });
+  if (node.SchedulingEligibility === 'eligible' || node.LastDrain?.Status !== 'complete')
+    throw new AppError('conflict', `someone has changed the drain of ${Name}, so it was not removed`);
+  if ((await volumesToDrain(api, NodeID)).length > 0)
+    throw new AppError('conflict', `a volume has arrived on ${Name}: run this command again`);
+}

@@ -30,4 +30,6 @@ test('context create gives one user CLI access to a server with tls.auto', async
   const other = await as('somebody', 'join-token create', { NOMAD_ADDR: `https://${address}:4646` });
   assert.match(other.stderr, /serai context create/, 'nobody else has come in');
   assert.equal(other.code, 1);
+  assert.match((await as('operator', 'acl bootstrap -token=')).stderr, /only a server's own machine/);
+  assert.match((await as('operator', 'acl bootstrap')).stdout, /Bootstrap Token/);
 });

@@ -61,6 +61,8 @@ export async function saveAgentContext(
     );
   if (backup !== undefined)
     ui.warn(`==> The previous CLI context was replaced. To use its backup: SERAI_CONTEXT=${backup}`);
+  if (env['NOMAD_TOKEN'])
+    ui.warn("==> NOMAD_TOKEN was not saved, and overrides the context's token: unset it to use that one.");
   const needsToken = config.acl.enabled && !keepsToken && caller !== 'agent';
   return !needsToken || (await awaitMachineToken(context, layout, agent)) ? directory : undefined;
 }

@@ -299,6 +299,30 @@ test('a canceled reboot waits for the machine that is away', async (t) => {
   assert.equal(scene.cluster.allocs('db').length, 1);
 });
 
+test('a machine that is removed while it is away ends its turn, and the others reboot', async (t) => {
+  const scene = await rebootScene(t);
+  scene.agents[0].bootMs = 86_400_000;
+  const id = await scene.start({ Machines: ['node-0', 'node-1'] });
+  await untilFirstReboot(scene);
+  await scene.call(api.Node_Remove, { Machine: 'node-0' });
+
+  const { Status, Log } = await scene.end(id);
+  assert.equal(Status, 'succeeded');
+  assert.match(Log?.map(({ Text }) => Text).join() ?? '', /node-0 was removed/);
+  assert.deepEqual(scene.rebooted, ['node-0', 'node-1']);
+});
+
+test('a canceled reboot stops waiting for a machine that is removed', async (t) => {
+  const scene = await rebootScene(t);
+  scene.agents[0].bootMs = 86_400_000;
+  const OperationID = await scene.start();
+  await untilFirstReboot(scene);
+  await scene.call(api.Operation_Cancel, { OperationID });
+  await scene.call(api.Node_Remove, { Machine: 'node-0' });
+  await scene.cluster.advance(10_000, 1_000);
+  assert.equal(scene.row(OperationID).Status, 'canceled');
+});
+
 test("an operator's own drain ends the reboot, and stays", async (t) => {
   const scene = await rebootScene(t);
   const { node } = scene.agents[0];

@@ -80,8 +80,8 @@ async function actAsAlice(machines: ThreeMachines, client: Place, address: strin
 
 const credentials = [
   'ca-cert=$HOME/.config/serai/ca.pem',
-  'client-cert=$HOME/.config/serai/cli.pem',
-  'client-key=$HOME/.config/serai/cli-key.pem',
+  'client-cert=/var/lib/serai/server/pki/certificate.pem',
+  'client-key=/var/lib/serai/server/pki/key.pem',
 ]
   .map((flag) => `-${flag}`)
   .join(' ');

@@ -56,15 +56,13 @@ test('two clusters are federated, run jobs for each other, and keep a common roo
     .replace(/^acl \{/m, `acl {\nreplication_token = "${replication}"`);
   writeFileSync(configOf(west), config);
   await west.ok(['down']);
-  const restarted = await west.serai(['up'], { NOMAD_TOKEN: admin });
-  assert.equal(restarted.code, 0, restarted.stderr);
-  // As the guide says, `up` must be repeated if it saved west's old token before replication deleted it.
-  await holds('west has a token that east accepts', async () => {
-    if ((await west.serai(['node', 'status', '-region=east'])).code === 0) return true;
-    await west.serai(['up'], { NOMAD_TOKEN: admin });
-    return false;
-  });
-  assert.match(await west.ok(['node', 'status', '-region=east']), /east/);
+  await west.ok(['up']);
+  await holds('both regions accept the global token', async () =>
+    /east/.test((await west.serai(['node', 'status', '-region=east'], { NOMAD_TOKEN: admin })).stdout),
+  );
+  await holds("west's machine token has become a local one", async () =>
+    /Global += false/.test(await west.ok(['acl', 'token', 'self'])),
+  );
 
   writeFileSync(inHome('deploy.hcl'), 'namespace "default" { policy = "write" }');
   await east.ok(['acl', 'policy', 'apply', 'deploy', inHome('deploy.hcl')]);

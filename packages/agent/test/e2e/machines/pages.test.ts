@@ -45,7 +45,7 @@ const firstPages = ['README.md', 'docs/guides/getting-started.md', 'docs/securit
 const leftOut: readonly (readonly [pattern: RegExp, because: string])[] = [
   [/^(?!(\w+=\S+ )*(\.\/)?serai |grep |openssl rand)/, 'a program that is not ours'],
   [
-    /serai (up|down|join|agent|login|machine reboot)\b/,
+    /serai (up|down|join|agent|login|machine (reboot|remove))\b/,
     'starts or ends agents, or needs a provider: tests of their own',
   ],
   [
@@ -53,7 +53,6 @@ const leftOut: readonly (readonly [pattern: RegExp, because: string])[] = [
     'needs an agent that is stopped, or never ends',
   ],
   [/serai import\b|<name>/, 'needs another cluster or file: tests of their own'],
-  [/serai acl bootstrap/, 'was done by serai up'],
   [
     /serai (acl explain [0-9a-f]{16}|acl policy (generate|test policies))/,
     'the id on the page is an example',

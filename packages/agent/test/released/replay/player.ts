@@ -5,7 +5,7 @@
 import { execFileSync } from 'node:child_process';
 import { subscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
-import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import type { ClientRequest } from 'node:http';
 import type { Socket } from 'node:net';
 import { join } from 'node:path';
@@ -129,6 +129,11 @@ for (const [name, text] of Object.entries(files)) {
 process.chdir(directory);
 execFileSync(join(checkout, 'serai'), ['up', '-data-dir=/var/lib/serai']);
 const token = readFileSync('/var/lib/home/.config/serai/token', 'utf8').trim();
+// The recorded commands name these files, which a server's context had up to 0.6.0.
+for (const [name, file] of Object.entries({ 'cli.pem': 'certificate.pem', 'cli-key.pem': 'key.pem' })) {
+  const path = `/var/lib/home/.config/serai/${name}`;
+  if (!existsSync(path)) symlinkSync(`/var/lib/serai/server/pki/${file}`, path);
+}
 values.set('secret', token);
 process.env['CONSUL_HTTP_TOKEN'] = token;
 for (const line of setup) await run(await expand(line));

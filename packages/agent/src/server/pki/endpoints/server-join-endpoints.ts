@@ -28,6 +28,7 @@ import {
   isHolderRevoked,
   machineTokenId,
   putMachineToken,
+  replicationSource,
   reserveAclBootstrap,
   updateMachineContact,
 } from '#state';
@@ -144,14 +145,11 @@ async function registerMachineToken(
   if (!context.options.acl.enabled) throw new AppError('invalid', 'ACL support disabled');
   if (SecretHash === '') throw new AppError('invalid', 'missing hash of the secret');
   const { region, acl } = context.options;
+  const state = context.store.snapshot();
   // Only the authoritative region has global tokens.
-  const Global = (acl.authoritativeRegion || region) === region;
+  const Global = (acl.authoritativeRegion || replicationSource(state)?.Region || region) === region;
   const token = make(ACLToken, { Name: `Machine ${Name}`, Type: 'management', Global });
-  const { SealedSecret: _, ...row } = admitToken(
-    token,
-    { at: 0, state: context.store.snapshot() },
-    context,
-  ).row;
+  const { SealedSecret: _, ...row } = admitToken(token, { at: 0, state }, context).row;
   const nowMs = context.clock.nowMs();
   const { index } = await context.writes.write('register machine token', (tx) => {
     if (isHolderRevoked(tx, 'server', ServerID))

@@ -111,10 +111,18 @@ export function replaceGlobalAcl(tx: Tx, given: Partial<GlobalAcl>): number {
       here: here.tokens,
       from: from.tokens,
       key: ({ AccessorID }) => AccessorID,
-      remove: (name) => deleteReferenced(tx, { kind: 'token', name }),
+      remove: (name) => dropGlobalToken(tx, name),
     }) +
     replaceSettings(tx, { here, from })
   );
+}
+
+/** The machine token of one of this region's servers becomes a local token instead. */
+function dropGlobalToken(tx: Tx, name: string): void {
+  const token = tx.get('aclTokens', name);
+  if (token?.ServerID && tx.get('pkiHolders', `server/${token.ServerID}`))
+    tx.put('aclTokens', { ...token, Global: false, ModifyIndex: tx.index });
+  else deleteReferenced(tx, { kind: 'token', name });
 }
 
 function replaceSettings(

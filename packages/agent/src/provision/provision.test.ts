@@ -9,6 +9,7 @@ import { membershipProblems, problemsOf } from './add.ts';
 import { chooseAddress, privateNetworkWarnings, targetsOf } from './addresses.ts';
 import type { Machine, Members } from './dependencies.ts';
 import { installProblems, parseFacts } from './facts.ts';
+import { isSameMachine } from './remove.ts';
 import { SshHost } from './ssh.ts';
 import {
   awaitNext,
@@ -89,28 +90,25 @@ test("another cluster's machine is refused, and so are flags that a member contr
     problemsOf(
       client,
       [client],
-      { isServer: wanted, hasIngress: wanted, flags: [], connected } as never,
+      { isServer: wanted, hasIngress: wanted, flags: [`-ingress=${wanted}`], connected } as never,
       cas,
     ).join('\n');
 
   assert.equal(problems(['b3Vycw==']), '');
   assert.match(problems(['b3RoZXI=']), /another cluster/);
-  assert.match(problems(['b3Vycw=='], true), /it is a client.*\n.*without the ingress/);
+  assert.match(problems(['b3Vycw=='], true), /it is a client.*\n.*with -ingress=false/);
   assert.equal(problems(['b3Vycw=='], true, null), '', 'a repeated run still has to connect the CLI');
 });
 
-test('a member is refused if its settings differ from the flags', () => {
+test('a member is refused if it differs from the flags in a way that cannot be changed', () => {
   const config = {
     datacenter: 'dc1',
     client: { enabled: true, nodePool: 'default' },
     plugin: { raw_exec: { config: { enabled: true } } },
   };
   const status = JSON.stringify({ version: '0.6.0', process: { pid: 7 }, config });
-  const member = machine('m', {
-    pid: '7',
-    status,
-    ca: '-----BEGIN CERTIFICATE----- YQ== -----END CERTIFICATE-----',
-  });
+  const facts = { pid: '7', status, ca: '-----BEGIN CERTIFICATE----- YQ== -----END CERTIFICATE-----' };
+  let member = machine('m', facts);
   const problems = (...flags: string[]) =>
     problemsOf(member, [member], { isServer: false, hasIngress: false, flags, connected: {} } as never, [
       'YQ==',
@@ -121,6 +119,29 @@ test('a member is refused if its settings differ from the flags', () => {
   );
   for (const flag of ['-datacenter=dc2', '-node-pool=gpu', '-raw-exec=false', '-no-client=true'])
     assert.match(problems(flag).join(), /it is a member with/, flag);
+
+  member = machine('m', {
+    ...facts,
+    package: 'installed 0.7.0',
+    data: '/d',
+    config: '/d/serai.hcl',
+    ports: '80',
+  });
+  assert.deepEqual(problems('-datacenter=dc2', '-node-pool=gpu', '-raw-exec=false'), []);
+  assert.match(problems('-no-client=true').join(), /it is a member with/);
+  assert.match(problems('-ingress=true').join(), /listens on port 80/);
+});
+
+test('a host is reset only if it is the machine that is being removed', () => {
+  const wanted = { Name: 'm1', ServerID: 's', NodeID: 'n' };
+  const isSame = (name: string, facts: Record<string, string>) =>
+    isSameMachine(machine(name, { package: 'installed 0.7.0', ...facts }).facts, wanted);
+  assert.ok(isSame('renamed', { server: 's', node: 'n' }));
+  assert.ok(isSame('m1', {}), 'after an earlier reset');
+  assert.ok(!isSame('m1', { server: 'replacement', node: 'other' }));
+  assert.ok(!isSame('m1', { node: 'other' }));
+  assert.ok(!isSame('m1', { pid: '7' }), 'a replacement that is joining');
+  assert.ok(!isSame('m2', {}));
 });
 
 test('a stopped agent with its own configuration is not taken for a bare machine', () => {

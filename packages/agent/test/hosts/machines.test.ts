@@ -154,11 +154,11 @@ describe('machines over SSH', { skip: skipWithoutMachines() || withoutShipped },
   test("a second administrator knows the machines, and changes a member's settings", async () => {
     await site.run(`invitation=$(serai context invite -management bob); ${asBob} $invitation`);
     const plan = await site.run(`${asBob} serai machine upgrade -dry-run ${options}`);
-    assert.match(plan, /Inspecting (?=.*m1)(?=.*admin@m2)(?=.*m3)/);
+    assert.match(plan, /Inspecting m1, admin@m2, m3/);
 
-    const change = `${asBob} serai machine add -ingress=false -raw-exec m1`;
+    const change = `${asBob} serai machine add -ingress=false -raw-exec=false m1`;
     assert.match(await site.run(change, 1), /changes the settings of m1.*pass -yes/s);
-    assert.match(await site.run(`${change} -yes`), /m1: restarting with -ingress=false -raw-exec=true/);
+    assert.match(await site.run(`${change} -yes`), /m1: restarting with -ingress=false -raw-exec=false/);
     assert.match(await site.run(`${asBob} serai machine list`), /m1 +server,client(,leader)? +ready/);
   });
 
@@ -178,8 +178,11 @@ describe('machines over SSH', { skip: skipWithoutMachines() || withoutShipped },
     assert.match(await site.run(`${asBob} serai machine remove -delete-data m1`), /Deleted old copies/);
 
     assert.equal(
-      (await m1.shell('find /var/lib/serai /root/.config/serai /run/serai-token-* ! -type d -size +0'))
-        .stdout,
+      (
+        await m1.shell(
+          'find /var/lib/serai /root/.config/serai /run/serai-token-* ! -type d ! -name owner.json -size +0',
+        )
+      ).stdout,
       '',
     );
     assert.match(await site.run(`${asBob} serai var list -token=${token}`, 1), /403/);
@@ -188,5 +191,23 @@ describe('machines over SSH', { skip: skipWithoutMachines() || withoutShipped },
       [m2, m3].map((each) => each.shell('cat /var/lib/serai/host_volumes/*/rows')),
     );
     assert.equal(moved.map(({ stdout }) => stdout).join(''), 'volume-canary\n');
+  });
+
+  test('a dead server is replaced, and loses its keys when it comes back', {
+    skip: skipUnlessNightly(),
+  }, async () => {
+    const m4 = await site.addServer(4);
+    await m4.ok(installDockerCe);
+    assert.match(await site.run(`${asBob} serai machine add -server ${options} m4`, 2), /m4: ready/);
+
+    await m2.cutPower();
+    const remove = `${asBob} serai machine remove -yes -sudo-password-file=password m2`;
+    assert.match(await site.run(remove), /m2 is removed.*which is down.*keeps its keys/s);
+    assert.doesNotMatch(await site.run(`${asBob} serai server members`), /m2/);
+
+    await site.boot(m2, 2);
+    await m2.until('systemctl is-active ssh || true', /^active/);
+    assert.match(await site.run(remove), /no longer a member/);
+    assert.equal((await m2.shell("find /var/lib/serai -name '*.pem' -o -name '*.key'")).stdout, '');
   });
 });

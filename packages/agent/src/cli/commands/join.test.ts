@@ -98,7 +98,7 @@ test('a server gets a configuration of its own', async (t) => {
   const text = await readFile(join(data, 'serai.hcl'), 'utf8');
   assert.match(text, /engine = "etcd"/);
   assert.match(text, /^ui \{\n +address = "127\.46\.49\.1:4649"/m);
-  assert.ok((await readdir(data)).includes('operator-token.request'));
+  assert.ok(!(await readdir(data)).includes('operator-token'));
   assert.match(text, /servers += \["10\.0\.0\.1:4647"\]/);
 });
 

@@ -110,3 +110,27 @@ test('a server that knows that it was removed is reset without -force', async (t
   await write('server/etcd/member.json', '{"lost":true}');
   assert.equal((await serai('reset', '-yes')).code, 0);
 });
+
+test('a reset lists all data that stays, and -delete-data deletes only what Serai has created', async (t) => {
+  const { dataDir, serai, write, has } = await machine(t);
+  const own = ['host_volumes/db/data', 'host_volumes/kept/1/data', 'audit/audit.log', 'log/serai.log'];
+  const foreign = ['registered/data', 'host_volumes/mine', 'mine'];
+  for (const path of [...own, ...foreign, 'client/client-id']) await write(path);
+  await symlink(join(dataDir, 'registered'), join(dataDir, 'host_volumes/db/link'));
+  const volumes = Object.entries({ db: 'host_volumes/db', odd: 'registered' }).map(([Name, path]) => ({
+    order: { ID: Name, Name, VolumeNamespace: 'shop' },
+    made: { path: join(dataDir, path), bytes: 0 },
+  }));
+  await write('client/host-volumes.json', JSON.stringify(volumes));
+
+  assert.match(
+    (await serai('reset', '-yes')).out,
+    /Kept host volume shop\/db.*Kept old copies.*Kept audit log/s,
+  );
+  assert.match((await serai('reset', '-delete-data')).err, /host volume shop\/db.*pass -yes/s);
+  assert.deepEqual(own.filter(has), own);
+
+  const { out } = await serai('reset', '-delete-data', '-yes');
+  assert.match(out, /Deleted host volume shop\/db.*Kept host volume shop\/odd/s);
+  assert.deepEqual([...own, ...foreign].filter(has), foreign);
+});

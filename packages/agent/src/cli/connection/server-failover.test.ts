@@ -5,15 +5,16 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import type { ApiRequest, ApiTransport } from '@serai/api';
+import type { ApiRequest, ApiTransport, ServerAddresses } from '@serai/api';
 import { AppError } from '#base';
 import { FakeTerminal, VirtualClock } from '#testing';
 import { readKnownServers } from '../context/known-servers.ts';
-import { withServerFailover } from './server-failover.ts';
+import { withServerFailover, withText } from './server-failover.ts';
 
 const first = 'https://10.0.0.1:4646';
 const second = 'https://10.0.0.2:4646';
 const third = 'https://10.0.0.3:4646';
+const addressesPath = '/v1/machines/server-addresses';
 const get: ApiRequest = { method: 'GET', path: '/v1/jobs', headers: {} };
 
 async function cluster(t: TestContext) {
@@ -25,6 +26,8 @@ async function cluster(t: TestContext) {
   const cutOff = new Set<string>();
   const asked: string[] = [];
   const peers = ['10.0.0.1:4647', '10.0.0.2:4647', '10.0.0.3:4647'];
+  const outside = new Map<string, Partial<ServerAddresses>>();
+  const release = { isPrevious: false };
   const to =
     (address: string): ApiTransport =>
     async ({ path }) => {
@@ -35,9 +38,11 @@ async function cluster(t: TestContext) {
       const all = isCutOff ? ['10.0.0.1:4647'] : peers;
       const statuses: Record<string, string> = {
         '/v1/status/peers': JSON.stringify(all),
+        [addressesPath]: JSON.stringify(all.map((Address) => ({ Address, ...outside.get(Address) }))),
         '/v1/status/leader': isCutOff ? '""' : '"10.0.0.3:4647"',
       };
       const text = statuses[path] ?? (isCutOff ? 'No cluster leader' : address);
+      if (path === addressesPath && release.isPrevious) return withText({ status: 404, headers: {} }, '');
       return {
         status: text === 'No cluster leader' ? 500 : 200,
         headers: {},
@@ -48,13 +53,13 @@ async function cluster(t: TestContext) {
       };
     };
   const command = () => withServerFailover({ address: first, directory }, to, { clock, ui });
-  return { directory, clock, ui, failures, cutOff, asked, peers, to, command };
+  return { directory, clock, ui, failures, cutOff, asked, peers, outside, release, to, command };
 }
 
 test('a command discovers the other servers, and a later command fails over to them', async (t) => {
   const { directory, clock, ui, failures, asked, command } = await cluster(t);
   await command()(get);
-  assert.deepEqual(asked.splice(0), [`${first}/v1/jobs`, `${first}/v1/status/peers`]);
+  assert.deepEqual(asked.splice(0), [`${first}/v1/jobs`, first + addressesPath]);
   assert.deepEqual(readKnownServers(directory).others, [second, third]);
 
   failures.set(first, 'ECONNREFUSED').set(second, 'ETIMEDOUT');
@@ -77,7 +82,7 @@ test('a command discovers the other servers, and a later command fails over to t
   await clock.advance(600_000);
   failures.clear();
   await command()(get);
-  assert.deepEqual(asked, [`${first}/v1/jobs`, `${first}/v1/status/peers`]);
+  assert.deepEqual(asked, [`${first}/v1/jobs`, first + addressesPath]);
 });
 
 test('later commands start with the server that worked, and keep the first as a last resort', async (t) => {
@@ -179,4 +184,21 @@ test('a command returns to the first server after each has been away in turn', a
     failures.set(away, 'ECONNREFUSED');
     assert.equal(await (await send(get)).text(), next);
   }
+});
+
+test("a CLI outside the peers' network tries the servers' other addresses first", async (t) => {
+  const { directory, clock, ui, outside, to } = await cluster(t);
+  outside.set('10.0.0.1:4647', { OperatorHost: '203.0.113.1' });
+  outside.set('10.0.0.2:4647', { OtherHosts: ['2001:db8::2'] });
+  outside.set('10.0.0.3:4647', { OperatorHost: '203.0.113.3' });
+  await withServerFailover({ address: 'https://203.0.113.1:4646', directory }, to, { clock, ui })(get);
+  const others = ['https://203.0.113.3:4646', 'https://[2001:db8::2]:4646'];
+  assert.deepEqual(readKnownServers(directory).others, [...others, first, second, third]);
+});
+
+test('a CLI learns the servers from the previous release too', async (t) => {
+  const { directory, release, command } = await cluster(t);
+  release.isPrevious = true;
+  await command()(get);
+  assert.deepEqual(readKnownServers(directory).others, [second, third]);
 });

@@ -36,7 +36,10 @@ export function contactEndpoints(context: MachineContext): readonly Endpoint[] {
 
     endpoint(Machine_Contacts, () => {
       const state = store.snapshot();
-      const Contacts = listMachines(context).flatMap((machine) => {
+      const machines = listMachines(context).sort((a, b) =>
+        a.name.localeCompare(b.name, 'en', { numeric: true }),
+      );
+      const Contacts = machines.flatMap((machine) => {
         const ID = contactId(machine);
         const { Destination = '', OperatorHost = '' } = state.get('machineContacts', ID) ?? {};
         return Destination === '' ? [] : { ID, Destination, OperatorHost };

@@ -36,6 +36,10 @@ class FakeAgent {
         Facts: api.make(api.AgentFacts, { Version: '0.6.0', BootID: `boot-${this.boots}`, ...this.facts }),
       };
     });
+    this.rpc.on(api.NodeMeta_Read, () => {
+      if (node.silent) throw new AppError('unavailable', 'connection lost');
+      return {};
+    });
     this.rpc.on(api.Machine_RebootAgent, ({ BootID }) => {
       if (this.refusal || BootID !== `boot-${this.boots}`) return { Refusal: this.refusal };
       onReboot();

@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { ApiClient, ensureRolePolicy, type NamespaceRole } from '@serai/api';
-import { aclCluster } from '#testing';
+import { ApiClient, ensureRolePolicy, invitationAddress, type NamespaceRole } from '@serai/api';
+import { aclCluster, memoryServerOptions } from '#testing';
 import { NodeTransport } from '../../connection/node-transport.ts';
 
 async function start(t: TestContext) {
@@ -66,4 +66,23 @@ test('only the unchanged policy of a role is reused, and none is overwritten', a
     assert.deepEqual(await read(), before);
   }
   for (const namespace of ['*', 'deb']) assert.match(await ensure('viewer', namespace), /no namespace/);
+});
+
+test("an invitation names a server's address for operators, once there is one", async (t) => {
+  const acl = await aclCluster(t);
+  const transport = new NodeTransport({ address: `http://127.0.0.1:${acl.port}`, tls: async () => ({}) });
+  t.after(() => transport.close());
+  const client = new ApiClient({ token: acl.root }, { transport: transport.send });
+  const leader = await acl.value<string>(acl.root, 'GET /v1/status/leader');
+  const [peerHost = '', port] = leader.split(':');
+  assert.equal(await invitationAddress(client, 'localhost'), leader);
+
+  const Contacts = [{ ID: memoryServerOptions.serverId, Destination: 'm1', OperatorHost: '2001:db8::1' }];
+  await acl.value(acl.root, 'PUT /v1/machines/contacts', { Contacts });
+  assert.equal(await invitationAddress(client, 'localhost'), `[2001:db8::1]:${port}`);
+  assert.equal(
+    await invitationAddress(client, peerHost),
+    leader,
+    'an inviter among the peers names their address',
+  );
 });

@@ -4,7 +4,10 @@ import { contextJoinCommand, ensureRolePolicy, invitationAddress, namespaceRoles
 import { AppError, UsageError } from '#base';
 import { defineCommand } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
-import { connect } from '../../connection/api.ts';
+import { type Api, connect } from '../../connection/api.ts';
+import { isLoopbackUrl } from '../../connection/local-endpoint.ts';
+import { apiSettings } from '../../connection/settings.ts';
+import type { SavedContext } from '../../context/saved-context.ts';
 import { attempting } from '../../failure.ts';
 import { formatUntil } from '../../output/format.ts';
 
@@ -88,7 +91,7 @@ join-token delete" withdraws it. To end a context's access later, delete its ACL
       TTL: flags.durationMs('ttl') * 1e6,
       Uses: 1,
     };
-    const server = await invitationAddress(client, new URL(await api.reachableAddress()).hostname);
+    const server = await serverToName(api, apiSettings(flags, context.env).saved);
     const { Token, Stub, Warnings } = await attempting(
       'Error creating the invitation',
       client.value(routes.pki.createJoinToken, { body }),
@@ -102,3 +105,10 @@ join-token delete" withdraws it. To end a context's access later, delete its ACL
     return 0;
   },
 });
+
+/** The address at which this CLI has joined may be one that no server knows, such as a DNS name. */
+async function serverToName(api: Api, saved: SavedContext | undefined): Promise<string> {
+  const used = await api.reachableAddress();
+  if (saved?.joinAddress && saved.address === used && !isLoopbackUrl(used)) return saved.joinAddress;
+  return await invitationAddress(api.client, new URL(used).hostname);
+}

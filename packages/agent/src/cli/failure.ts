@@ -85,7 +85,7 @@ const hints: readonly { readonly reason: ApiReason; readonly status?: number; re
   { reason: 'token-insufficient', status: 403, hint: tokenHint },
   {
     reason: 'already-bootstrapped',
-    hint: 'The initial management token already exists. If "serai up" created this cluster, the user who ran it has the token: see "serai acl token self". If it is lost, see "serai acl bootstrap -help" to reset it.',
+    hint: 'The initial management token already exists. If it is lost, run "serai acl token create -type=management" on a server from "serai up". Otherwise see "serai acl bootstrap -help" to reset it.',
   },
   {
     reason: 'primary-gossip-key',

@@ -22,12 +22,15 @@ const mentions = [
 /** These find the data of old projects and data directories, which no migration of the state reaches. */
 const findOldData = [
   'agent/src/agent/protections/legacy.ts',
+  'agent/src/agent/servers/machine-token-file.ts',
   'agent/src/bootstrap/layout.ts',
+  'agent/src/cli/context/machine-context.ts',
   'agent/src/compose/convert/legacy.ts',
   'agent/src/compose/release/legacy.ts',
   'agent/src/config/address/stored-addresses.ts',
   'agent/src/model/legacy-healthcheck.ts',
   'agent/src/model/project/legacy.ts',
+  'agent/src/state/operations/acl/bootstrap.ts',
   'agent/src/state/operations/project/legacy.ts',
   'agent/src/state/tables/legacy.ts',
 ];

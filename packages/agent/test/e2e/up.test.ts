@@ -250,6 +250,7 @@ test('one command creates a secured cluster, and later commands need no environm
 test("the caller's own CLI certificate does not block finishing a root CA rotation, and commands keep working", async (t) => {
   const user = new Newcomer(t);
   await user.ok(['up', ...user.place, '-no-client']);
+  await user.ok((await user.ok('context invite -management own')).stdout.trim().split(' ').slice(1));
   await user.ok('operator snapshot save before.snap');
   const oldCa = join(user.directory, 'old-ca.pem');
   writeFileSync(oldCa, readFileSync(join(user.directory, 'home/.config/serai/ca.pem')));
@@ -295,14 +296,13 @@ test('a lost machine is restored from a snapshot and its sealing key, even when 
   assert.equal(restored.stdout, 'Snapshot Restored\n');
   assert.match(restored.stderr, /Later snapshots need this cluster's sealing key/);
   assert.match(restored.stderr, /Repeat any later revocations.*"serai ca rotate"/s);
-  await user.ok(`down -data-dir=${user.data}`);
+  await eventually(
+    'the server has the restored CA',
+    waitTimeoutMs,
+    async () => (await user.serai(['var', 'list'])).code === 0 || undefined,
+  );
 
-  // The commands that the message suggests must fix the problem.
-  const { stderr } = await user.ok(`up -data-dir=${user.data}`);
-  const [, removed = '', index = '', file = ''] = /rm (\S+)\n +echo (\d+) > (\S+)\n/.exec(stderr) ?? [];
-  assert.ok(removed.startsWith(user.data) && file.startsWith(user.data), stderr);
-  rmSync(removed);
-  writeFileSync(file, index);
+  await user.ok(`down -data-dir=${user.data}`);
   await user.ok(`up -data-dir=${user.data}`);
   assert.equal((await user.ok('var get -item password app/db')).stdout.trim(), 'kept');
 });

@@ -180,7 +180,7 @@ describe('machines over SSH', { skip: skipWithoutMachines() || withoutShipped },
     assert.equal(
       (
         await m1.shell(
-          'find /var/lib/serai /root/.config/serai /run/serai-token-* ! -type d ! -name owner.json -size +0',
+          'find /var/lib/serai ~/.config/serai /run/serai-token-* ! -type d ! -name owner.json -size +0',
         )
       ).stdout,
       '',

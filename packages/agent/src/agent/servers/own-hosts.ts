@@ -10,6 +10,7 @@ import type { Server } from '#server';
 const maxHosts = 3;
 /** Milliseconds between checks of the machine's addresses. */
 const checkEveryMs = 60_000;
+/** Milliseconds that the leader has to store them. The next check tries again. */
 const reportTimeoutMs = 10_000;
 
 function otherHosts(advertised: string): string[] {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, globSync, readFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { AppError, nullLogger, UsageError, writeFileAtomic } from '#base';
@@ -18,7 +18,7 @@ import { disableService, ownAgentLayout, stopAgent } from '../agent/stop-agent.t
 import { type CommandContext, defineCommand } from '../command.ts';
 import { agentTransport } from '../connection/agent-transport.ts';
 import { deleteContext } from '../context/machine-context.ts';
-import { readContextIfValid } from '../context/saved-context.ts';
+import { contextDirectory, readContextIfValid } from '../context/saved-context.ts';
 import { confirmUnnamedLoss, guardFlags } from '../guard.ts';
 
 /** The `serai reset` command. */
@@ -121,12 +121,19 @@ function lossLines(layout: DataDirLayout): string[] {
 type DataPlaces = Parameters<typeof import('#agent').listLeftData>[0];
 
 /** Deletes the data if that was asked for, and lists what stays. */
-async function settleData({ ui }: CommandContext, places: DataPlaces, deletesData: boolean): Promise<void> {
+async function settleData(
+  { ui, env }: CommandContext,
+  places: DataPlaces,
+  deletesData: boolean,
+): Promise<void> {
   const { deleteLeftData, listLeftData } = await import('#agent');
   const left = await listLeftData(places);
   if (deletesData) await deleteLeftData(places);
   for (const { what, path, isOwn } of left)
     ui.output(`    ${deletesData && isOwn ? 'Deleted' : 'Kept'} ${what}: ${path}`);
+  const directory = contextDirectory(env);
+  for (const path of directory ? globSync(`${directory}.replaced-*`) : [])
+    ui.output(`    Kept an earlier CLI context, which may have a token: ${path}`);
   if (existsSync('/var/lib/docker')) ui.output("    Kept Docker's images and volumes: /var/lib/docker");
 }
 

@@ -75,7 +75,7 @@ export async function renewContext(
 const isBesideServer = ({ dataDir }: SavedContext): boolean =>
   dataDir !== '' && existsSync(issuedFiles(dataDir, 'server').clientKey);
 
-/** Turns a context that 0.6.0 saved on a server's machine into that machine's own. */
+/** Turns a context with a certificate of its own, on a server's machine, into that machine's own. */
 async function pointToServer(saved: SavedContext): Promise<void> {
   if (personalToken(saved)) await writeMachineContext(saved, 'saved');
   else await writeMachineContext(saved, saved.token ? 'machine' : 'none');

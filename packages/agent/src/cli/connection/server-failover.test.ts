@@ -95,7 +95,7 @@ test('later commands start with the server that worked, and keep the first as a 
   await command()(get);
   await clock.advance(600_000);
   await command()(get);
-  assert.deepEqual(asked, [`${second}/v1/jobs`, `${second}/v1/jobs`, `${second}/v1/status/peers`]);
+  assert.deepEqual(asked, [`${second}/v1/jobs`, `${second}/v1/jobs`, second + addressesPath]);
   assert.equal(ui.err, warned);
   assert.deepEqual(readKnownServers(directory).others, [second, third, first]);
 });

@@ -43,7 +43,7 @@ export function explainTlsError(
   if (code === 'ECONNRESET') {
     const closed = 'the connection was closed before a response arrived';
     return secure
-      ? `${closed}; the agent may be restarting or overloaded, or may not accept this client certificate (wrong CA, expired or revoked): check its log. After a CA rotation, "serai up" renews a server's context, and other machines need a new invitation`
+      ? `${closed}; the agent may be restarting or overloaded, or may not accept this client certificate (wrong CA, expired or revoked): check its log. A context that has missed a CA rotation needs a new invitation`
       : closed;
   }
   const reason = reasons[code];

@@ -100,7 +100,7 @@ function effectOnVolume(state: StateReader, { ID, Namespace, Name }: HostVolume)
     : `keeps ${volume}, so its jobs wait until the machine joins again. To give up its data: serai volume delete -type host -force -namespace ${Namespace} ${ID}`;
 }
 
-/** A server's machine token, and the token that it got by joining up to 0.6.0. */
+/** A server's machine token, and any token that it had in its file `operator-token` since it joined. */
 const tokensOf = (state: StateReader, serverId: string): string[] =>
   [machineTokenId(serverId), serverId].filter((id) => aclToken(state, id));
 
@@ -111,7 +111,7 @@ function effectsOnTokens(state: StateReader, serverId: string): string[] {
   const former = holder && operatorToken(state, holder);
   if (former && !own.includes(former))
     effects.push(
-      `keeps the bootstrap token, which Serai 0.6.0 may have stored on its disk. Replace it with "serai acl token rotate ${former}"`,
+      `keeps the bootstrap token, which an earlier release may have stored on its disk. Replace it with "serai acl token rotate ${former}"`,
     );
   return effects;
 }

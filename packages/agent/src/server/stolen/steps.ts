@@ -106,7 +106,7 @@ async function finishCaRotation(context: StolenContext, { run, signal }: StepInp
   return {
     remaining: behind.map((id) =>
       id.startsWith('cli/')
-        ? `${id} missed the new CA, and would give its token to the stolen server: renew it with "serai up" on a server, or else delete its token and invite it again`
+        ? `${id} missed the new CA, and would give its token to the stolen server: delete its token and invite it again`
         : `${id} missed the new CA: if you need it, join it again`,
     ),
   };

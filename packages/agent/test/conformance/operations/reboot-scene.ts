@@ -38,7 +38,7 @@ class FakeAgent {
     });
     this.rpc.on(api.NodeMeta_Read, () => {
       if (node.silent) throw new AppError('unavailable', 'connection lost');
-      return {};
+      return api.make(api.NodeMeta_Read.reply, {});
     });
     this.rpc.on(api.Machine_RebootAgent, ({ BootID }) => {
       if (this.refusal || BootID !== `boot-${this.boots}`) return { Refusal: this.refusal };

@@ -24,8 +24,11 @@ test(
       await trial.resubmit(lastRelease);
       await trial.probe(lastRelease);
 
+      const servers = ['m1', 'm2', 'm3'];
+      const tokens = await trial.operatorTokens(servers);
       await trial.install('current', ['m1', 'm3']);
       await trial.finishMigrations();
+      await trial.checkMachineTokens(servers, tokens);
       await trial.probe('current');
       await trial.install('current', ['m4']);
       await trial.resubmit('current');

@@ -36,7 +36,7 @@ export async function revokeStolen(
   const why = status.MissingHistory ? [status.MissingHistory] : [];
   if (status.Holder.startsWith('server/') && apiSettings(flags, context.env).saved)
     why.push(
-      'If you interrupt this command, run it again: otherwise this CLI context misses the new CA too, and needs "serai up" on a server, or a new invitation.',
+      'If you interrupt this command, run it again: otherwise this CLI context misses the new CA too, and needs a new invitation.',
     );
   await confirmNamedLoss(
     context,

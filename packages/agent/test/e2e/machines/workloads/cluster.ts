@@ -84,6 +84,11 @@ export class ReleaseCluster {
     return this.machines.shell(`PATH=${directory}:$PATH; exec </dev/null; ${script}`, name);
   }
 
+  /** Runs commands as root on a machine. */
+  root(name: string, script: string): Promise<string> {
+    return this.#on(name, script);
+  }
+
   /** Runs commands on the laptop with a management token. */
   operator(script: string): Promise<string> {
     return this.#on('laptop', script);

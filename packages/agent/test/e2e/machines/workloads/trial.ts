@@ -116,6 +116,26 @@ export class UpgradeTrial {
     );
   }
 
+  /** Returns the secrets in these servers' `operator-token` files, and checks that root's CLI works there. */
+  operatorTokens(names: readonly string[]): Promise<string[]> {
+    const script = 'serai var list >/dev/null && cat /var/lib/serai/operator-token';
+    return Promise.all(names.map(async (name) => (await this.#cluster.root(name, script)).trim()));
+  }
+
+  /** Checks that these servers have deleted their former tokens from their disks, and that nobody is locked out. */
+  async checkMachineTokens(names: readonly string[], former: readonly string[]): Promise<void> {
+    for (const [at, name] of names.entries()) {
+      const root = (script: string) => this.#cluster.root(name, script);
+      await holds(`${name} has no operator-token`, () => root('! test -e /var/lib/serai/operator-token'));
+      assert.match(await root('serai acl token self'), new RegExp(`Name += Machine ${name}`));
+      assert.equal(
+        await root(`grep -rlF -D skip ${former[at]} ~/.config /var/lib/serai --exclude-dir=alloc || true`),
+        '',
+      );
+      await this.#cluster.operator(`serai acl token list -token=${former[at]}`);
+    }
+  }
+
   async #hasNewSchema(): Promise<boolean> {
     const { machines } = this.#cluster;
     const logs = await Promise.all(

@@ -14,6 +14,7 @@ export { schemaVersion } from './migrations/migration.ts';
 export * from './operations/acl/auth-method.ts';
 export * from './operations/acl/bootstrap.ts';
 export * from './operations/acl/browser-session.ts';
+export * from './operations/acl/machine-token.ts';
 export * from './operations/acl/one-time-token.ts';
 export * from './operations/acl/policy.ts';
 export * from './operations/acl/role.ts';
@@ -73,6 +74,7 @@ export {
 export * from './operations/job/scheduled-runs.ts';
 export { serviceTarget } from './operations/last-instances.ts';
 export * from './operations/leader.ts';
+export * from './operations/machine-contact.ts';
 export * from './operations/mesh/intention.ts';
 export * from './operations/network.ts';
 export * from './operations/node.ts';

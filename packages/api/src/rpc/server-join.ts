@@ -42,10 +42,16 @@ export const ServerJoin_Etcd = method('ServerJoin.Etcd', here(betweenServers), {
   reply: struct('EtcdVersionResponse', etcdVersionFields),
 });
 
-/** RPC with which a server that has just joined registers the management token of its machine's CLI. */
+/** RPC with which a server registers the next secret of its machine token. */
 export const ServerJoin_OperatorToken = method('ServerJoin.OperatorToken', writesBetweenServers, {
   request: struct('OperatorTokenRequest', { ServerID: str, Name: str, SecretHash: str, ...writeRequest }),
   reply: struct('OperatorTokenResponse', writeMeta),
+});
+
+/** RPC with which a server stores the IP addresses on which it listens, beside the one that it advertises. */
+export const ServerJoin_Hosts = method('ServerJoin.Hosts', writesBetweenServers, {
+  request: struct('ServerHostsRequest', { ServerID: str, Hosts: list(str), ...writeRequest }),
+  reply: struct('ServerHostsResponse', writeMeta),
 });
 
 /** RPC with which a server announces the reset of its machine, or withdraws that. It is removed once it has left. */

@@ -55,6 +55,7 @@ import type {
   IngressSecretRow,
   IngressSettingsRow,
 } from './ingress-rows.ts';
+import type { MachineContactRow } from './machine-rows.ts';
 import type { MeshAuthorityRow } from './mesh-rows.ts';
 import type {
   ApiLimitRow,
@@ -254,6 +255,7 @@ export interface TableRows {
   notifyMessages: NotifyMessageRow;
   deletions: DeletionRow;
   exposures: ExposureRow;
+  machineContacts: MachineContactRow;
   appliedObjects: AppliedObjectRow;
   gitSources: GitSourceRow;
   projects: ProjectRow;
@@ -355,6 +357,7 @@ export const tableNames = [
   'projects',
   'releaseDrafts',
   'exposures',
+  'machineContacts',
   'images',
   'imageBlobs',
 ] as const satisfies readonly TableName[];

@@ -10,6 +10,7 @@ import {
   type RpcMethod,
   ServerJoin_Claim,
   ServerJoin_Etcd,
+  ServerJoin_Hosts,
   ServerJoin_OperatorToken,
   ServerJoin_Rejoin,
   ServerJoin_Renew,
@@ -21,7 +22,16 @@ import {
 import { AppError } from '#base';
 import { hasRole } from '#pki';
 import type { RpcContext } from '#rpc';
-import { clusterMetadata, findCertSubject, upsertAclTokens } from '#state';
+import {
+  clusterMetadata,
+  findCertSubject,
+  isHolderRevoked,
+  machineTokenId,
+  putMachineToken,
+  replicationSource,
+  reserveAclBootstrap,
+  updateMachineContact,
+} from '#state';
 import { admitToken } from '../../acl/token.ts';
 import { ownEtcd } from '../../cluster/etcd-upgrade.ts';
 import { withOriginalCaller } from '../../cluster/forwarding.ts';
@@ -68,7 +78,8 @@ export function serverJoinEndpoints(context: PkiContext): readonly Endpoint[] {
       mustBeServer(context, rpc);
       return ownEtcd(context, Version);
     }),
-    endpoint(ServerJoin_OperatorToken, (args, rpc) => registerOperatorToken(context, args, rpc)),
+    endpoint(ServerJoin_OperatorToken, (args, rpc) => registerMachineToken(context, args, rpc)),
+    endpoint(ServerJoin_Hosts, (args, rpc) => recordHosts(context, args, rpc)),
     endpoint(ServerJoin_Reset, (args, rpc) => recordReset(context, args, rpc)),
     endpoint(ServerJoin_Renew, (args, rpc) => unpack(Pki_Renew, args, rpc)),
     endpoint(ServerJoin_Claim, (args, rpc) => unpack(Join_Claim, args, rpc)),
@@ -122,10 +133,10 @@ async function joinState(
 }
 
 /**
- * Stores the management token of a server's CLI. A server holds every key of the cluster, so the token gives its machine
- * nothing new. Its accessor ID is the server's ID, by which it is deleted with the machine.
+ * Stores a server's machine token, or its next secret. A server holds every key of the cluster, so the token gives its
+ * machine nothing new.
  */
-async function registerOperatorToken(
+async function registerMachineToken(
   context: PkiContext,
   { ServerID, Name, SecretHash }: Args<typeof ServerJoin_OperatorToken>,
   rpc: ServerCall,
@@ -133,13 +144,30 @@ async function registerOperatorToken(
   mustComeFrom(context, ServerID, rpc);
   if (!context.options.acl.enabled) throw new AppError('invalid', 'ACL support disabled');
   if (SecretHash === '') throw new AppError('invalid', 'missing hash of the secret');
+  const { region, acl } = context.options;
   const state = context.store.snapshot();
-  const token = make(ACLToken, { Name: `Operator of server ${Name}`, Type: 'management' });
+  // Only the authoritative region has global tokens.
+  const Global = (acl.authoritativeRegion || replicationSource(state)?.Region || region) === region;
+  const token = make(ACLToken, { Name: `Machine ${Name}`, Type: 'management', Global });
   const { SealedSecret: _, ...row } = admitToken(token, { at: 0, state }, context).row;
-  // Whoever admitted the server has issued this token too.
-  const { Issuers } = findCertSubject(state, 'server', ServerID) ?? {};
-  const { index } = await context.writes.write('register operator token', (tx) =>
-    upsertAclTokens(tx, [{ ...row, ...(Issuers && { Issuers }), AccessorID: ServerID, SecretHash }]),
+  const nowMs = context.clock.nowMs();
+  const { index } = await context.writes.write('register machine token', (tx) => {
+    if (isHolderRevoked(tx, 'server', ServerID))
+      throw new AppError('denied', 'the certificate of this server is revoked');
+    reserveAclBootstrap(tx);
+    putMachineToken(tx, { ...row, AccessorID: machineTokenId(ServerID), ServerID, SecretHash }, nowMs);
+  });
+  return { Index: index };
+}
+
+async function recordHosts(
+  context: PkiContext,
+  { ServerID, Hosts }: Args<typeof ServerJoin_Hosts>,
+  rpc: ServerCall,
+): Promise<Reply<typeof ServerJoin_Hosts>> {
+  mustComeFrom(context, ServerID, rpc);
+  const { index } = await context.writes.write('store machine contacts', (tx) =>
+    updateMachineContact(tx, ServerID, { ServerID, Hosts: Hosts ?? [] }),
   );
   return { Index: index };
 }

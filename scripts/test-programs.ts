@@ -46,6 +46,8 @@ const programs: Readonly<Record<string, string>> = {
   'mkfs.ext4': 'e2fsprogs',
   ...(process.arch === 'x64' && { 'linux.uml': 'user-mode-linux' }),
   pebble: 'pebble',
+  fish: 'fish',
+  tcsh: 'tcsh',
   wg: 'wireguard-tools',
   'wireguard-go': 'wireguard-go',
   nginx: 'nginx',

@@ -28,6 +28,7 @@ test("a tenant's text can't add lines, mentions, links or markup", () => {
   assert.doesNotMatch(text, /[<>\r\u202e]|@everyone|^RESOLVED/m);
   const { content, allowed_mentions: mentions } = JSON.parse(discordRequest(hostile).body);
   assert.deepEqual([content.match(/```/g).length, mentions], [2, { parse: [] }]);
+  assert.deepEqual(discordRequest(hostile).query, { wait: 'true' });
   assert.doesNotMatch(notificationTitle(hostile), /[\r\n]/);
 });
 

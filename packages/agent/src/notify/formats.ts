@@ -113,11 +113,12 @@ export function slackRequest(notification: Notification): NotificationRequest {
   };
 }
 
-/** Returns a request for a Discord webhook, which notifies nobody that the text mentions. */
+/** Returns a request for a Discord webhook, which notifies nobody that the text mentions. Without `wait`, it reports no failure. */
 export function discordRequest(notification: Notification): NotificationRequest {
   const content = chatMessage(notification, (plain) => plain.replaceAll('`', "'"));
   return {
     headers: { 'content-type': 'application/json' },
+    query: { wait: 'true' },
     body: JSON.stringify({ content, allowed_mentions: { parse: [] } }),
   };
 }

@@ -14,6 +14,7 @@ import { install, installDocker, upload } from './install.ts';
 import { withPackages } from './packages.ts';
 import { applySettings, changeableSettings, differingSettings } from './settings.ts';
 import type { RemoteHost } from './ssh.ts';
+import { joinVersionProblems } from './versions.ts';
 
 /** Time in milliseconds for a cluster to respond while one of its servers restarts. */
 const clusterTimeoutMs = 90_000;
@@ -74,7 +75,8 @@ export async function addMachines(
   }
 
   const cluster = request.connected?.cluster ?? request.clusterOf((seed ?? machines[0]).host);
-  const members = request.connected || seed ? await patiently(session, () => cluster.members()) : undefined;
+  const members =
+    request.connected || seed ? await patiently(session, () => cluster.allMembers()) : undefined;
   const { steps, warnings } = await planSteps(session, machines, request, members);
   refuseProblems(steps, ({ action, facts }) =>
     action === 'readdress' && facts.version === ''
@@ -83,6 +85,9 @@ export async function addMachines(
   );
 
   const installations = await withPackages(session, machines.filter(isBare));
+  refuseProblems(installations, (each) =>
+    joinVersionProblems(each.package.version, members?.versions?.values() ?? []),
+  );
   const packages = new Set(installations.map((each) => `Package: ${each.package.path}`));
   const lines = [...packages, ...steps.flatMap((step) => describe(step, request)), ...warnings];
   const reconfigured = steps
@@ -118,7 +123,7 @@ const seedOf = (machines: readonly Machine[]): Machine | undefined =>
 export function problemsOf(
   machine: Machine,
   all: readonly Machine[],
-  request: Pick<AddRequest, 'isServer' | 'hasIngress' | 'flags' | 'connected'>,
+  request: Pick<AddRequest, 'isServer' | 'runsTasks' | 'hasIngress' | 'flags' | 'connected'>,
   cas: readonly string[],
 ): string[] {
   const { agent, hostname } = machine.facts;
@@ -144,10 +149,14 @@ export function problemsOf(
   const twin = all.find((other) => other !== machine && other.facts.hostname === hostname);
   return [
     ...installProblems(machine.facts),
+    ...(request.runsTasks && machine.facts.hasDockerSnap ? [snapProblem] : []),
     ...(twin ? [nameProblem(hostname, twin.host.name)] : []),
     ...portProblems(machine, [4646, ...(request.hasIngress ? [80, 443] : [])]),
   ];
 }
+
+const snapProblem =
+  'its Docker is a snap, which cannot mount the directories of tasks: run "snap remove docker" there, which deletes its containers and volumes. This command then installs Docker';
 
 const portProblems = ({ facts }: Machine, ports: readonly number[]): string[] =>
   ports
@@ -268,7 +277,11 @@ async function carryOut(
   const changes = changesOf(step, request);
   if (changes.length > 0) {
     session.report(`restarting with ${changes.join(' ')}`, host);
-    await applySettings(session, cluster, step, changeableSettings(facts, request.flags));
+    if (changes.includes('-ingress=true') && facts.agent?.nodeId)
+      await cluster.admitIngress(facts.agent.nodeId);
+    await cluster.whileLocked(() =>
+      applySettings(session, cluster, step, changeableSettings(facts, request.flags)),
+    );
   }
 
   if (action === 'readdress') {
@@ -290,7 +303,7 @@ async function carryOut(
     );
   }
 
-  const labels = ['WARNING', ...Object.values(networkNoteLabels)].join('|');
+  const labels = ['WARNING', 'Install', ...Object.values(networkNoteLabels)].join('|');
   for (const warning of output.match(new RegExp(`(?<=^(==> )?)(${labels}).*(\n .*)*`, 'gm')) ?? [])
     session.report(warning.replace(/(?<! ) += /, ': '), host);
   const needsNode = request.runsTasks && isBare(step);

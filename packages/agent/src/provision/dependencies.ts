@@ -26,6 +26,12 @@ export interface Members {
 /** Requests to a cluster, with a management token. */
 export interface Cluster {
   members(): Promise<Members>;
+  /** Like `members`, with their versions, and with the clients that have been off for so long that their nodes were collected. */
+  allMembers(): Promise<Members>;
+  /** Runs work that restarts an agent, while no other command or operation does. */
+  whileLocked<T>(work: () => Promise<T>): Promise<T>;
+  /** Lets a client serve the ingress. */
+  admitIngress(nodeId: string): Promise<void>;
   /** Resolves if the node's agent responds through the servers. */
   ping(nodeId: string): Promise<void>;
   /** Creates a token that works once. */

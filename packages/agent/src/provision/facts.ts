@@ -92,6 +92,7 @@ export interface HostFacts {
   readonly hasSystemd: boolean;
   readonly freeBytes: number;
   readonly hasContainerEngine: boolean;
+  readonly hasDockerSnap: boolean;
   /** Whether ufw is enabled. */
   readonly hasUfw: boolean;
   /** Its IP addresses, without those of container bridges. */
@@ -129,6 +130,7 @@ export function parseFacts(output: string): HostFacts {
     hasSystemd: fact('systemd') !== '',
     freeBytes: Number(fact('free')) * 1024,
     hasContainerEngine: fact('engine') !== '',
+    hasDockerSnap: fact('engine').startsWith('/snap/'),
     hasUfw: fact('ufw') !== '',
     addresses: fact('addresses')
       .split(' ')

@@ -86,5 +86,7 @@ export async function untilHealthy(
     .catch(() => '');
   const reason =
     outcome === 'crashing' ? 'the agent keeps crashing' : (problem ?? 'it does not stay healthy');
-  throw new AppError('unavailable', log === '' ? reason : `${reason}. Its log ends with:\n${log.trimEnd()}`);
+  throw new AppError('unavailable', log === '' ? reason : `${reason}. Its log ends with:\n${log.trimEnd()}`, {
+    context: { isCrashing: outcome === 'crashing' },
+  });
 }

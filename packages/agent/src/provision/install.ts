@@ -4,15 +4,15 @@
 import { shellQuote } from '#base';
 import type { Session } from './dependencies.ts';
 import { changeTimeoutMs, runDetached } from './detached.ts';
-import { buildFile, packageCache } from './facts.ts';
+import { baselineFile, buildFile, packageCache } from './facts.ts';
 import type { Installation } from './packages.ts';
 
 /** The package that a machine had before its last installation, if that came from the package cache too. */
 export const previousPackage = `${packageCache}/previous.deb`;
 
-/** Keeps changed configuration files, and removes no package. */
+/** Keeps changed configuration files, and removes no package. Some images skip the recommended ones, such as nftables. */
 const aptInstall =
-  'patient_apt install -qy --no-remove -o Dpkg::Options::=--force-confold -o Dpkg::Use-Pty=0';
+  'patient_apt install -qy --no-remove --install-recommends -o Dpkg::Options::=--force-confold -o Dpkg::Use-Pty=0';
 
 /**
  * Waits up to 15 minutes for unattended upgrades. apt's own timeout covers only one of its three locks.
@@ -108,12 +108,33 @@ cp ${buildFile} installed.json`,
   );
 }
 
+/** Installs the package that a machine had before its last installation, and restarts its agent. */
+export async function reinstallPrevious({ host }: Installation): Promise<void> {
+  await runDetached(
+    host,
+    `${prepareApt}
+${defineHasBuild}
+cd ${packageCache}
+${aptInstall} --reinstall --allow-downgrades -o APT::Sandbox::User=root ./previous.deb || has_build previous.deb
+ln -f previous.deb installed.deb
+sha256sum <installed.deb | cut -d ' ' -f 1 >installed.sha256
+cp ${buildFile} installed.json
+rm -f previous.deb ${baselineFile}
+systemctl reset-failed serai
+systemctl restart serai`,
+  );
+}
+
+/** With this setting, Docker's daemon restarts without stopping the containers. */
+const enableLiveRestore = `mkdir -p /etc/docker
+[ -e /etc/docker/daemon.json ] || echo '{ "live-restore": true }' >/etc/docker/daemon.json`;
+
 /** Installs the distribution's Docker, unless the machine has Docker or Podman. */
 export async function installDocker(session: Session, { host, facts }: Installation): Promise<void> {
   if (facts.hasContainerEngine) return;
   session.report('installing Docker', host);
   await runDetached(
     host,
-    `${prepareApt}\n${aptInstall} docker.io || command -v dockerd\nsystemctl enable --now docker`,
+    `${prepareApt}\n${enableLiveRestore}\n${aptInstall} docker.io || command -v dockerd\nsystemctl enable --now docker`,
   );
 }

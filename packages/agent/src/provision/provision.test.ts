@@ -11,15 +11,8 @@ import type { Machine, Members } from './dependencies.ts';
 import { installProblems, parseFacts } from './facts.ts';
 import { isSameMachine } from './remove.ts';
 import { SshHost } from './ssh.ts';
-import {
-  awaitNext,
-  baselineOf,
-  cutOffProblems,
-  inSafeOrder,
-  quorumProblems,
-  regression,
-  versionProblems,
-} from './upgrade.ts';
+import { awaitNext, baselineOf, cutOffProblems, inSafeOrder, quorumProblems, regression } from './upgrade.ts';
+import { joinVersionProblems, versionProblems } from './versions.ts';
 
 function machine(name: string, facts: Record<string, string> = {}, address?: string): Machine {
   const all = { hostname: name, arch: 'amd64', systemd: '/run/systemd/system', free: '9000000', ...facts };
@@ -233,6 +226,13 @@ test('an upgrade skips no release and does not go back', () => {
   for (const to of ['0.9.1', '0.9.2', '0.10.0', '1.0.0']) assert.deepEqual(versionProblems('0.9.1', to), []);
   assert.match(versionProblems('0.4.0', '0.6.0').join(), /first upgrade to 0.5/);
   assert.match(versionProblems('0.10.0', '0.9.0').join(), /newer/);
+});
+
+test('a machine joins only members of its own or an adjacent release', () => {
+  assert.deepEqual(joinVersionProblems('0.7.0', ['0.6.1', '0.7.2']), []);
+  assert.deepEqual(joinVersionProblems('0.6.1', ['0.7.0']), []);
+  assert.match(joinVersionProblems('0.8.0', ['0.6.1', '0.7.0']).join(), /0.8.0 does not work with 0.6.1, /);
+  assert.match(joinVersionProblems('0.6.1', ['0.8.0']).join(), /does not work with 0.8.0/);
 });
 
 test('a server is not upgraded if it would then refuse a machine that is left out', () => {

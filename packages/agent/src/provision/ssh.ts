@@ -3,15 +3,7 @@
 
 import type { ChildProcess } from 'node:child_process';
 import { lookup } from 'node:dns/promises';
-import {
-  AppError,
-  isSshDestination,
-  type ProgramResult,
-  runProgram,
-  type Secret,
-  shellQuote,
-  UsageError,
-} from '#base';
+import { AppError, isSshDestination, type ProgramResult, runProgram, type Secret, UsageError } from '#base';
 import { isLoopback } from '#config';
 
 /** Time in milliseconds after which a script counts as hung, unless its caller sets another. It allows for ssh's prompts. */
@@ -68,6 +60,13 @@ interface SshSettings {
 
 /** Removes the control characters from a machine's output, so that it can't control the user's terminal. */
 const printable = (text: string): string => text.replace(/[^\P{Cc}\n\t]/gu, '');
+
+/**
+ * Returns the command that runs a script with `sh`. sshd passes it to the user's login shell, so it is one line without
+ * backslashes or nested single quotes, which fish and tcsh read differently.
+ */
+export const loginShellCommand = (script: string): string =>
+  `sh -c 'eval "$(echo ${Buffer.from(script).toString('base64')} | base64 -d)"'`;
 
 /** A machine that is reached with the system's ssh. */
 export class SshHost implements RemoteHost {
@@ -136,7 +135,7 @@ export class SshHost implements RemoteHost {
     const { env, signal } = this.#settings;
     const { input = '', timeoutMs = scriptTimeoutMs } = options;
     const password = this.#password ? `${this.#password.reveal()}\n` : '';
-    const command = `${this.#sudo}sh -c ${shellQuote(`${preamble}\n${script}`)}`;
+    const command = this.#sudo + loginShellCommand(`${preamble}\n${script}`);
 
     // sudo-rs discards what it reads beyond the password, so the input waits until the script runs.
     const afterStart = Promise.withResolvers<typeof input>();

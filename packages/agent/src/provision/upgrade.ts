@@ -14,8 +14,16 @@ import {
 } from './facts.ts';
 import { recordsOf, untilHealthy } from './health.ts';
 import { about, forEachMachine, inspect, refuseProblems } from './inspect.ts';
-import { checkConfiguration, install, isInstalled, previousPackage, upload } from './install.ts';
+import {
+  checkConfiguration,
+  install,
+  isInstalled,
+  previousPackage,
+  reinstallPrevious,
+  upload,
+} from './install.ts';
 import { type Installation, withPackages } from './packages.ts';
+import { skipsRelease, versionProblems } from './versions.ts';
 
 /** Time in milliseconds for which an upgraded machine must stay healthy. The leader's report lags by a few seconds. */
 const stableMs = 10_000;
@@ -87,21 +95,6 @@ function hostProblems({ facts }: Machine, members: Members): string[] {
   if (facts.version === '' || facts.agent?.program === 'other')
     return ['its agent was not installed from the Debian package: upgrade it by hand'];
   return installProblems(facts);
-}
-
-/** Agents work only with those of the previous release. Pure. */
-export function versionProblems(from: string, to: string): string[] {
-  if (compareDottedVersions(to, from) < 0)
-    return [`it has Serai ${from}, which is newer than ${to}: use a newer CLI or -package`];
-  if (!skipsRelease(from, to)) return [];
-  const [major = 0, minor = 0] = from.split('.').map(Number);
-  return [`${from} to ${to} skips a release: first upgrade to ${major}.${minor + 1} with -package`];
-}
-
-function skipsRelease(from: string, to: string): boolean {
-  const [major = 0, minor = 0] = from.split('.').map(Number);
-  const allowed = [`${major}.${minor}.`, `${major}.${minor + 1}.`, `${major + 1}.0.`];
-  return !allowed.some((prefix) => to.startsWith(prefix));
 }
 
 /** Sorts machines: unhealthy servers, which the others need least, then followers, the leader, clients and failed clients. Pure. */
@@ -180,7 +173,10 @@ export async function upgradeMachines(
       const lines = [
         about(next.host, AppError.from(error).message),
         '',
-        ...(await advice(next, baselineOf(next, before), [...remaining])),
+        stopText([...remaining]),
+        ...((await hasFailedToStart(session, next, error))
+          ? await goBack(session, cluster, next, before)
+          : await advice(next, before)),
       ];
       throw new AppError('unavailable', lines.join('\n'));
     });
@@ -245,19 +241,55 @@ async function verify(
   });
 }
 
-async function advice(
-  { host, facts }: Installation,
-  { version }: Baseline,
-  untouched: readonly Machine[],
-): Promise<string[]> {
-  const isKept = await host.run(`test -e ${previousPackage}`).then(
+function stopText(untouched: readonly Machine[]): string {
+  const names = untouched.map((each) => each.host.name).join(', ');
+  return `The upgrade has stopped${names && ` before ${names}`}. Fix the cause and run this command again.`;
+}
+
+const hasPreviousPackage = ({ host }: Machine): Promise<boolean> =>
+  host.run(`test -e ${previousPackage}`).then(
     () => true,
     () => false,
   );
+
+/** Whether a machine has the new package and the previous one, and its agent does not run or keeps crashing. */
+async function hasFailedToStart(
+  session: Session,
+  installation: Installation,
+  error: unknown,
+): Promise<boolean> {
+  const now = await inspect(session, installation.host).catch(() => undefined);
+  if (!now || !isInstalled({ ...installation, facts: now.facts })) return false;
+  const isDown = !now.facts.agent?.runningVersion || AppError.from(error).context['isCrashing'] === true;
+  return isDown && (await hasPreviousPackage(installation));
+}
+
+/** Reinstalls the previous package, and returns what came of it. */
+async function goBack(
+  session: Session,
+  cluster: Cluster,
+  installation: Installation,
+  before: Members,
+): Promise<string[]> {
+  const { host } = installation;
+  const { version } = baselineOf(installation, before);
+  session.report(`its agent does not start: going back to Serai ${version}`, host);
+  try {
+    await reinstallPrevious(installation);
+    await untilHealthy(session, cluster, installation, { stableMs: 0 });
+    return [`${host.name} went back to Serai ${version}, and is healthy.`];
+  } catch (error) {
+    session.signal.throwIfAborted();
+    return [`${host.name} could not go back to Serai ${version} either: ${AppError.from(error).message}`];
+  }
+}
+
+async function advice(installation: Installation, before: Members): Promise<string[]> {
+  const { host, facts } = installation;
+  const isKept = await hasPreviousPackage(installation);
+  const { version } = baselineOf(installation, before);
   const file = isKept ? previousPackage : shellQuote(`./serai_${version}_${facts.arch}.deb`);
-  const names = untouched.map((each) => each.host.name).join(', ');
   return [
-    `The upgrade has stopped${names && ` before ${names}`}. Fix the cause and run this command again.`,
     `To go back instead, ${isKept ? '' : 'copy the earlier package there and '}run this as root on ${host.name}, and then on any machine that was upgraded before it:`,
     `  apt-get install -y --reinstall --allow-downgrades ${file}; systemctl restart serai`,
   ];

@@ -182,6 +182,8 @@ export const IngressSettingsChange = struct('IngressSettingsChange', {
   DefinitionsYAML: opt(ptr(str)),
   /** Node IDs, separated by commas. */
   Nodes: opt(ptr(str)),
+  /** The ID of one more node that may serve the ingress. */
+  AdmitNode: opt(str),
   /** Applies the change even if it closes routes that are being served. */
   Force: opt(bool),
   /** Whether to refuse a change that takes routes offline in any other way, with the reason `unnamed-loss`. */

@@ -6,8 +6,8 @@ import { bool, list, type Static, str, struct } from '../schema.ts';
 /** The kind of the operation that `serai machine reboot` starts. */
 export const machineRebootKind = 'machine-reboot';
 
-/** The variable in the namespace `default` whose lock `serai machine upgrade` holds. No reboot starts meanwhile. */
-export const machineUpgradeLockPath = 'serai/machine-upgrade';
+/** The variable in the namespace `default` whose lock the commands that restart agents hold. No reboot or CA rotation starts meanwhile. */
+export const machineLockPath = 'serai/machine-upgrade';
 
 /** One machine of a region. What only its agent knows is empty while that does not respond. */
 export const MachineStatus = struct('MachineStatus', {

@@ -52,7 +52,7 @@ export const AgentFacts = struct('AgentFacts', {
   BuildCommit: opt(str),
   /** The version of the Node.js that runs the agent, such as `24.1.0`. */
   NodeJSVersion: opt(str),
-  /** Why the machine awaits a reboot: `requested` by its package manager, or a new `kernel`. Unset if it doesn't. */
+  /** Why the machine awaits a reboot: `requested` by its package manager, or a new `kernel` or `docker`. Unset if it doesn't. */
   PendingReboot: opt(str),
   /** Changes with each boot of the machine. */
   BootID: opt(str),

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { pendingReboot } from './pending-reboot.ts';
 
-test('a machine awaits a reboot if a kernel was installed since its boot, or a package requests one', async (t) => {
+test('a machine awaits a reboot if a kernel was installed since its boot, Docker since its start, or a package requests one', async (t) => {
   const root = mkdtempSync(join(tmpdir(), 'serai-reboot-'));
   t.after(() => rmSync(root, { recursive: true }));
   assert.equal(await pendingReboot(root), undefined);
@@ -24,6 +24,16 @@ test('a machine awaits a reboot if a kernel was installed since its boot, or a p
   assert.equal(await pendingReboot(root), 'kernel');
   bootAt(installed + 60);
   assert.equal(await pendingReboot(root), undefined);
+  mkdirSync(join(root, 'usr/sbin'), { recursive: true });
+  writeFileSync(join(root, 'usr/sbin/runc'), '');
+  const startDockerAt = (seconds: number): void => {
+    writeFileSync(join(root, 'run/docker.pid'), '7');
+    utimesSync(join(root, 'run/docker.pid'), seconds, seconds);
+  };
+  startDockerAt(installed + 60);
+  assert.equal(await pendingReboot(root), undefined);
+  startDockerAt(installed - 60);
+  assert.equal(await pendingReboot(root), 'docker');
   writeFileSync(join(root, 'run/reboot-required'), '');
   assert.equal(await pendingReboot(root), 'requested');
 });

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { rebootObstacle, SystemdRebooter } from './reboot.ts';
+import { shutdownInhibitor } from './systemd.ts';
 
 test("only root's main process of the enabled unit may reboot", async () => {
   const own = { pid: 7, uid: 0, invocationId: 'a1' };
@@ -16,4 +17,13 @@ test("only root's main process of the enabled unit may reboot", async () => {
     assert.match(rebootObstacle({ ...own, ...other }, unit), /does not run as the systemd unit/);
 
   assert.notEqual(await new SystemdRebooter().obstacle(), '');
+});
+
+test('only a program that blocks the shutdown delays a reboot', () => {
+  const listing = (...all: unknown[][]): string => JSON.stringify({ type: 'a(ssssuu)', data: [all] });
+  const waiting = ['shutdown', 'Unattended Upgrades Shutdown', 'Stop ongoing upgrades', 'delay', 0, 7];
+  const apt = ['shutdown', 'APT', 'APT is installing or removing packages', 'block', 0, 8];
+  assert.equal(shutdownInhibitor(''), '');
+  assert.equal(shutdownInhibitor(listing(waiting, ['sleep', 'a', 'b', 'block', 0, 9])), '');
+  assert.match(shutdownInhibitor(listing(waiting, apt)), /^APT blocks the reboot: APT is installing/);
 });

@@ -4,7 +4,14 @@
 
 import { AppError } from '#base';
 import { secretsLostAtBoot } from './service.ts';
-import { hasSystemd, isMachineShuttingDown, systemctl, unitProperties } from './systemd.ts';
+import {
+  hasSystemd,
+  isMachineShuttingDown,
+  listInhibitors,
+  shutdownInhibitor,
+  systemctl,
+  unitProperties,
+} from './systemd.ts';
 import { agentUnit, operatorEnvironmentFile, secretEnvironmentFile } from './units.ts';
 
 interface AgentProcess {
@@ -44,10 +51,13 @@ export class SystemdRebooter {
     );
   }
 
+  /** @throws AppError while a program such as apt blocks the reboot, so that the leader asks again */
   async reboot(): Promise<string> {
     if (this.isRebooting) return '';
     const obstacle = await this.obstacle();
     if (obstacle) return obstacle;
+    const inhibitor = shutdownInhibitor(await listInhibitors());
+    if (inhibitor) throw new AppError('conflict', inhibitor);
 
     this.isRebooting = true;
     try {

@@ -54,6 +54,26 @@ export async function outputOf(pid: number): Promise<string> {
   ]);
 }
 
+/** logind's reply to `ListInhibitors`. Each entry begins with what it inhibits, who, why, and its mode. */
+interface InhibitorList {
+  readonly data: readonly [readonly (readonly string[])[]];
+}
+
+/** Returns the program that blocks a shutdown, and why, or ''. `listing` is what `busctl` prints, if logind runs. */
+export function shutdownInhibitor(listing: string): string {
+  const [all] = listing === '' ? [[]] : (JSON.parse(listing) as InhibitorList).data;
+  const found = all.find(
+    ([what, , , mode]) => what?.split(':').includes('shutdown') && mode?.startsWith('block'),
+  );
+  return found ? `${found[1]} blocks the reboot: ${found[2]}` : '';
+}
+
+/** Lists logind's inhibitors. `systemctl reboot` ignores them for root, or else also refuses while anyone is logged in. */
+export function listInhibitors(): Promise<string> {
+  const manager = ['org.freedesktop.login1', '/org/freedesktop/login1', 'org.freedesktop.login1.Manager'];
+  return query('busctl', ['--json=short', 'call', ...manager, 'ListInhibitors']);
+}
+
 /** Whether the machine is rebooting or powering off. */
 export async function isMachineShuttingDown(): Promise<boolean> {
   return hasSystemd() && (await query('systemctl', ['is-system-running'])).trim() === 'stopping';

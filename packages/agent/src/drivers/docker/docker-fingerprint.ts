@@ -10,6 +10,9 @@ import type { DockerPluginConfig } from './config/plugin-config.ts';
 import type { EngineClient } from './engine/engine-client.ts';
 import { NetworkInspect, SystemInfo } from './engine/objects.ts';
 
+const snapProblem =
+  'Docker is a snap, which cannot mount the directories of tasks: run "snap remove docker", which deletes its containers and volumes, and install the package docker.io';
+
 /** Reports the Docker daemon's health and node attributes. */
 export class DockerFingerprint {
   readonly #plugin: DockerPluginConfig;
@@ -35,6 +38,7 @@ export class DockerFingerprint {
         this.#engine.read(NetworkInspect, 'GET', '/networks/bridge', call).catch(() => undefined),
       ]);
       this.#wasThere = true;
+      if (system.DockerRootDir?.startsWith('/var/snap/')) throw new AppError('unsupported', snapProblem);
       const runtimes = Object.keys(system.Runtimes ?? {}).sort();
       const gateway = gatewayOf(bridge);
       const isRemapped = system.SecurityOptions?.includes('name=userns');

@@ -439,7 +439,7 @@ test('only healthy instances on their own allocated ports become backends', asyn
 });
 
 test('keys go only to allowed ingress nodes, and survive a root key rotation and a restart', async (t) => {
-  const { cluster, submit, view, eventually, configure } = await start(t);
+  const { id, cluster, submit, view, eventually, configure } = await start(t);
   await submit(jobWith('host=a.test'));
   await eventually(async () => (await view()).KeyPairs?.Items?.length === 2);
   const before = (await view()).KeyPairs;
@@ -455,9 +455,11 @@ test('keys go only to allowed ingress nodes, and survive a root key rotation and
   await assert.rejects(view(plain.id), /has not registered as an ingress node/);
   await configure({ Nodes: plain.id });
   await assert.rejects(view(), {
-    message: /not admitted as an ingress.* -nodes=\w{8},\w{8}$/,
+    message: /not admitted as an ingress.* -admit=\w{8}$/,
     reasonCode: 'ingress-node-excluded',
   });
+  await configure({ AdmitNode: id.slice(0, 8) });
+  await view();
 });
 
 test('a supplied certificate is checked, reported before it expires, and replaced when it has', async (t) => {

@@ -43,8 +43,7 @@ export function ingressNodeDenial(
   // A server has the keys anyway.
   if (admitted.includes(node.ID) || serverIdOf(state, node) || admitsEveryIngressNode(state))
     return undefined;
-  const ids = [...admitted.filter((id) => state.node(id)), node.ID].map((id) => id.slice(0, 8));
-  const text = `the node is not admitted as an ingress, which gets the keys of all sites: serai ingress configure -nodes=${ids.join()}`;
+  const text = `the node is not admitted as an ingress, which gets the keys of all sites: serai ingress configure -admit=${node.ID.slice(0, 8)}`;
   return { text, reason: 'ingress-node-excluded' };
 }
 

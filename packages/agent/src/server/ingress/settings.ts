@@ -6,6 +6,7 @@ import type { IngressSettings, IngressSettingsChange } from '@serai/api';
 import { AppError, isLoopbackHost, parseCidr } from '#base';
 import { isIngressHost, tcpPortOfHost } from '#ingress';
 import {
+  admitIngressNode,
   ingressSettingsRow,
   noIngressFailures,
   putIngressSecret,
@@ -139,6 +140,7 @@ export async function configureIngress(
     DefinitionsYAML: _definitions,
     Force,
     Guarded,
+    AdmitNode,
     ...others
   } = change;
   const { ACMEMacKey, DNSHook, DNSCredentials, Nodes, UIAllow, Reservations: _, ...plain } = others;
@@ -170,6 +172,7 @@ export async function configureIngress(
     if (!Force) checkServedRoutes(context, tx, { ...Settings, Reservations: before.Reservations });
     const served = Guarded ? deriveRoutes(tx) : [];
     updateIngressSettings(tx, { Settings });
+    for (const id of nodesOf(tx, AdmitNode ?? '')) admitIngressNode(tx, id);
     dropUnreservedClaims(tx, before);
     const loss = Guarded && offlineRoutesText(served, deriveRoutes(tx));
     if (loss) throw new AppError('conflict', loss, { reason: 'unnamed-loss' });

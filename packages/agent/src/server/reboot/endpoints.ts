@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: MPL-2.0
 // Machine.List, Machine.Reboot and Machine.RebootAgent.
 
-import { Machine_List, Machine_Reboot, Machine_RebootAgent, machineUpgradeLockPath } from '@serai/api';
+import { Machine_List, Machine_Reboot, Machine_RebootAgent } from '@serai/api';
 import { AppError, counted } from '#base';
 import { deadline } from '#rpc';
-import { findVariable, type StateReader } from '#state';
+import type { StateReader } from '#state';
 import { callTargetAgent } from '../cluster/agent-endpoints.ts';
+import { maintenanceUnderWay } from '../cluster/sparing.ts';
 import { type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
 import { queryMetaAt } from '../core/query.ts';
-import { openReboot } from '../core/reboot-turn.ts';
 import { stampFor } from '../core/stamp.ts';
 import { listMachines } from '../machines/machine.ts';
-import { mention, startOperation } from '../operations/start.ts';
+import { startOperation } from '../operations/start.ts';
 import type { RebootContext } from './context.ts';
 import { machineReboot } from './operation.ts';
 import { planReboot } from './plan.ts';
@@ -69,16 +69,7 @@ export function rebootEndpoints(context: RebootContext): readonly Endpoint[] {
   ];
 }
 
-/** Returns which other maintenance of machines is under way, or ''. */
-export function otherMaintenance(state: StateReader): string {
-  const other = openReboot(state);
-  if (other)
-    return `${mention(other, '')} is under way: run "serai operation follow ${other.ID.slice(0, 8)}"`;
-  const isUpgrading = findVariable(state, { namespace: 'default', path: machineUpgradeLockPath })?.Lock;
-  return isUpgrading ? '"serai machine upgrade" is running: let it finish' : '';
-}
-
 function requireNoConflict(state: StateReader): void {
-  const other = otherMaintenance(state);
+  const other = maintenanceUnderWay(state);
   if (other) throw new AppError('conflict', other);
 }

@@ -3,8 +3,7 @@
 
 import type { Machine_Reboot, MachineStatus } from '@serai/api';
 import { AppError, runCooperatively } from '#base';
-import { canSpareServer } from '#model';
-import { serverHealth } from '../cluster/server-health.ts';
+import { quorumObstacle } from '../cluster/sparing.ts';
 import type { Args } from '../core/endpoint.ts';
 import type { MachineRef } from '../core/reboot-turn.ts';
 import { isDrained } from '../ingress/node-endpoints.ts';
@@ -107,7 +106,7 @@ export async function assessReboot(
   machine: MachineStatus,
   signal: AbortSignal,
 ): Promise<Workloads & { readonly obstacle: string }> {
-  const quorum = await quorumObstacle(context, machine, signal);
+  const quorum = await quorumObstacle(context, machine.ServerID ? [machine.ServerID] : [], signal);
   const state = context.store.snapshot();
   const node = state.node(machine.NodeID);
   const workloads = await runCooperatively(planWorkloads(state, node, context.options.region));
@@ -130,20 +129,4 @@ export async function assessReboot(
   const needed =
     blocking && `too few instances of ${blocking} are healthy on other machines: fix or stop that service`;
   return { ...workloads, obstacle: machine.RebootObstacle || quorum || draining || needed };
-}
-
-/** Returns why the servers can't spare a machine, or ''. */
-export async function quorumObstacle(
-  context: RebootContext,
-  { ServerID }: Pick<MachineRef, 'ServerID'>,
-  signal: AbortSignal,
-): Promise<string> {
-  if (!ServerID) return '';
-  const servers = (await serverHealth(context, signal)).Servers ?? [];
-  // The servers' health lags behind etcd's members while one joins or leaves.
-  const voters = await context.stateMembers?.list().catch(() => null);
-  if (voters === null) return 'etcd does not respond';
-
-  if (canSpareServer(servers, ServerID, Math.max(servers.length, voters?.length ?? 0))) return '';
-  return 'too few other servers are healthy to keep the quorum: see "serai operator autopilot health"';
 }

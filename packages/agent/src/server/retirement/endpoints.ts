@@ -3,6 +3,7 @@
 
 import { Machine_PlanRemoval, type MachineRemovalPlan } from '@serai/api';
 import { AppError } from '#base';
+import { quorumObstacle, rebootUnderWay } from '../cluster/sparing.ts';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
 import { queryMetaAt } from '../core/query.ts';
 import { ingressNodeDenial } from '../ingress/nodes.ts';
@@ -10,8 +11,6 @@ import { contactId } from '../machines/contacts.ts';
 import { listMachines, type Machine, machineId, matchingMachines } from '../machines/machine.ts';
 import { effectsOf, effectsOnWork, isRunning, onlyCopies } from '../machines/removal.ts';
 import type { RebootContext } from '../reboot/context.ts';
-import { otherMaintenance } from '../reboot/endpoints.ts';
-import { quorumObstacle } from '../reboot/plan.ts';
 
 /** Maximum number of IDs that the error about an ambiguous name lists. */
 const maxListedIds = 16;
@@ -96,7 +95,7 @@ async function obstacleOf(
   if (serverId !== '' && context.servers.members.length === 0)
     return 'it is the only server. Add another first, or end the cluster with "serai reset" there';
   return (
-    otherMaintenance(context.store.snapshot()) ||
-    (await quorumObstacle(context, { ServerID: serverId }, signal))
+    rebootUnderWay(context.store.snapshot()) ||
+    (await quorumObstacle(context, serverId ? [serverId] : [], signal))
   );
 }

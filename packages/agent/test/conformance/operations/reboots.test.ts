@@ -106,9 +106,9 @@ test('nothing starts while a machine, a service or an upgrade is in the way', as
   await cluster.settle();
   await assert.rejects(request(), /too few instances of default\/web.web are healthy/);
 
-  const Var = api.make(api.Variable, { Namespace: 'default', Path: api.machineUpgradeLockPath });
+  const Var = api.make(api.Variable, { Namespace: 'default', Path: api.machineLockPath });
   await call(api.Variables_Apply, { Op: 'lock-acquire', Var });
-  await assert.rejects(request(), /"serai machine upgrade" is running/);
+  await assert.rejects(request(), /"serai machine upgrade".* is running/);
   assert.deepEqual([...cluster.state.list('operations')], []);
 });
 
@@ -116,6 +116,10 @@ test('a server does not reboot if the others would lose their quorum', async (t)
   const { cluster, request, call } = await rebootScene(t);
   Object.assign(cluster.server.context, { stateMembers: { list: async () => [{}, {}, {}] } });
   await assert.rejects(request(), /a-server can't be rebooted: too few other servers are healthy/);
+
+  const members = t.mock.getter(cluster.server.context.servers, 'members', () => [{ id: 'b', name: 'b' }]);
+  await assert.rejects(call(api.Pki_Rotate, {}), /etcd would restart, and too few other servers are healthy/);
+  members.mock.restore();
 
   Object.assign(cluster.server.context, { stateMembers: undefined });
   const forgotten = { id: 'gone', name: 'gone', conditions: [], downSinceMs: 1 };

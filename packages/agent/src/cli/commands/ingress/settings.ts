@@ -36,6 +36,7 @@ async function changeOf(
     | 'ui-host'
     | 'ui-allow'
     | 'nodes'
+    | 'admit'
     | 'require-reservation'
     | 'allow-static-ports'
   >,
@@ -65,6 +66,7 @@ async function changeOf(
     ...(flags.has('ui-host') && { UIHost: flags.text('ui-host').toLowerCase() }),
     ...(flags.has('ui-allow') && { UIAllow: flags.text('ui-allow') }),
     ...(flags.has('nodes') && { Nodes: flags.text('nodes') }),
+    ...(flags.has('admit') && { AdmitNode: flags.text('admit') }),
     ...(flags.has('require-reservation') && { RequireReservation: flags.bool('require-reservation') }),
     ...(flags.has('allow-static-ports') && { AllowStaticPorts: flags.bool('allow-static-ports') }),
   };
@@ -163,6 +165,7 @@ their values, and an empty value clears one. Setting -acme accepts that CA's ter
       hint: 'ids',
       help: 'IDs of the nodes that may serve the ingress and get its keys, separated by commas. A server always may.',
     },
+    admit: { kind: 'text', hint: 'id', help: 'Add one node to those of -nodes.' },
     'require-reservation': {
       kind: 'bool',
       help: 'Let all jobs, not only those of tenants, publish only domains that are reserved for their namespace.',

@@ -12,6 +12,7 @@ import { withText } from '../../connection/server-failover.ts';
 import { fetchServerHealth } from '../../connection/server-health.ts';
 import { apiSettings } from '../../connection/settings.ts';
 import type { Flags } from '../../flags.ts';
+import { whileLocked } from './lock.ts';
 
 const joinTokenTtlNs = 15 * 60e9;
 /** Time in milliseconds after which a request counts as failed, because a restarting agent may leave it open. */
@@ -41,13 +42,19 @@ export function isConnected({ env }: CommandContext, flags: Flags<ApiFlag>): boo
 }
 
 /** Returns the cluster that a client talks to. */
-export function clusterOf({ clock }: CommandContext, client: ApiClient): Cluster {
+export function clusterOf(context: CommandContext, client: ApiClient): Cluster {
+  const { clock } = context;
   const inTime = <T>(request: Promise<T>): Promise<T> => {
     const limit = deadline(clock, { timeoutMs: requestTimeoutMs }, 'request to the cluster');
     return limit.race(request).finally(() => limit.done());
   };
 
-  return {
+  const cluster: Cluster = {
+    allMembers: () => allMembers(cluster, client),
+    whileLocked: (work) => whileLocked(context, client, work),
+    admitIngress: async (AdmitNode) => {
+      await inTime(client.value(routes.ingress.configure, { body: { AdmitNode } }));
+    },
     members: async () => {
       const { Servers, FailureTolerance } = await inTime(fetchServerHealth({ client }));
       const nodes = await inTime(client.value(routes.nodes.list, {}));
@@ -64,9 +71,10 @@ export function clusterOf({ clock }: CommandContext, client: ApiClient): Cluster
       return { token: new Secret(Token), region: Stub?.Region ?? 'global' };
     },
   };
+  return cluster;
 }
 
-/** Returns a cluster's members, including the clients that have been off for so long that their nodes were collected. */
+/** Implements `Cluster.allMembers`. */
 export async function allMembers(cluster: Cluster, client: ApiClient): Promise<Members> {
   const members = await cluster.members();
   // A cluster that is too old lacks this (404, or 501 through a client). The plan then says which release it needs first.

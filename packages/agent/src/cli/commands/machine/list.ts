@@ -31,7 +31,7 @@ or updated packages. It needs a token with node:read and agent:read.`,
 function rowOf(machine: MachineStatus): string[] {
   const { ID, Name, Roles, Leader, State, Version, Commit, PendingReboot, BootID } = machine;
   const roles = [...(Roles ?? []), ...(Leader ? ['leader'] : [])].join(',');
-  const reason = PendingReboot === 'kernel' ? 'new kernel' : 'updates';
+  const reason = { kernel: 'new kernel', docker: 'new Docker or runc' }[PendingReboot] ?? 'updates';
   const pending = (PendingReboot && `yes (${reason})`) || (BootID ? 'no' : 'unknown');
   return [shortId(ID), Name, roles, State, Version, Commit.slice(0, 9), pending];
 }

@@ -13,6 +13,7 @@ import { confirmNamedLoss, confirmUnnamedLoss, guardFlags } from '../../guard.ts
 import { explainRefusal, refreshKnownServers } from './cluster.ts';
 import { rememberMachines } from './contacts.ts';
 import { evacuate, previewEvacuation } from './evacuate.ts';
+import { whileLocked } from './lock.ts';
 import { loginFlags, requireContextDirectory, withMachines } from './logins.ts';
 
 /** Milliseconds for which a removal waits for the servers to elect a leader, and to notice that the machine has stopped. */
@@ -172,13 +173,7 @@ async function remove(
   await refreshKnownServers(api.client);
 
   if (plan.State === 'running' && machine) {
-    if (plan.NodeID) await evacuate(context, api, plan);
-    const drained = await readPlan(removal, plan.ID);
-    if (drained.Obstacle !== '') throw refusal(plan, `${drained.Obstacle}. It stays drained`);
-    requireNoOnlyCopy(removal, drained);
-    ui.output(`==> Resetting ${machine.host.name}`);
-    printLeftData(context, await resetMachine(machine, { isRemoved: false, deletesData }));
-    await deleteRecords(removal, plan);
+    await whileLocked(context, api.client, (ensureLocked) => retire(removal, plan, machine, ensureLocked));
   } else {
     await deleteRecords(removal, plan);
     if (machine) printLeftData(context, await resetMachine(machine, { isRemoved: true, deletesData }));
@@ -192,6 +187,27 @@ async function remove(
     `==> Its disk keeps its keys and data. If it comes back, run "serai reset -force" there. ${stolen}.`,
   );
   return deletesData ? incompleteExitCode : 0;
+}
+
+/** Moves a running machine's work away, and has it leave. */
+async function retire(
+  removal: Removal,
+  plan: MachineRemovalPlan,
+  machine: Machine,
+  ensureLocked: () => Promise<void>,
+): Promise<void> {
+  const { context, flags, api } = removal;
+  if (plan.NodeID) await evacuate(context, api, plan);
+  await ensureLocked();
+  const drained = await readPlan(removal, plan.ID);
+  if (drained.Obstacle !== '') throw refusal(plan, `${drained.Obstacle}. It stays drained`);
+  requireNoOnlyCopy(removal, drained);
+  context.ui.output(`==> Resetting ${machine.host.name}`);
+  printLeftData(
+    context,
+    await resetMachine(machine, { isRemoved: false, deletesData: flags.bool('delete-data') }),
+  );
+  await deleteRecords(removal, plan);
 }
 
 function requireNoOnlyCopy({ flags }: Removal, { Name, OnlyCopies }: MachineRemovalPlan): void {

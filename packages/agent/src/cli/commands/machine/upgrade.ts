@@ -1,30 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import { join } from 'node:path';
-import {
-  type ApiClient,
-  ApiError,
-  isOperationOpen,
-  machineRebootKind,
-  machineUpgradeLockPath,
-  routes,
-  unlessStatus,
-  Variable,
-  zero,
-} from '@serai/api';
-import { AppError, makeDurableDirectory, retry, UsageError } from '#base';
+import { type ApiClient, routes } from '@serai/api';
+import { makeDurableDirectory, UsageError } from '#base';
 import { checkClusterComposeDefaults } from '#model';
 import { findBreaks, planUpgrade, upgradeMachines } from '#provision';
 import { type CommandContext, defineCommand, incompleteExitCode } from '../../command.ts';
-import { formatTime, shortId } from '../../output/format.ts';
-import type { HeldLock } from '../../run-locked.ts';
-import { holdVariableLock } from '../var/lock.ts';
-import { allMembers, clientFor, clusterOf, isConnected } from './cluster.ts';
+import { formatTime } from '../../output/format.ts';
+import { clientFor, clusterOf, isConnected } from './cluster.ts';
 import { knownHosts, rememberMachines } from './contacts.ts';
+import { refuseDuringReboot, whileLocked } from './lock.ts';
 import { loginFlags, requireContextDirectory, withMachines } from './logins.ts';
-
-/** Time in milliseconds after which the lock of a command that was killed expires. */
-const lockTtlMs = 30_000;
 
 /** The `serai machine upgrade` command. */
 export const command = defineCommand({
@@ -51,7 +37,7 @@ Without arguments, it exits with 2 if it has left out a machine, such as one tha
 
     const client = clientFor(context, flags);
     const cluster = clusterOf(context, client);
-    const { servers, nodes } = await allMembers(cluster, client);
+    const { servers, nodes } = await cluster.allMembers();
     const ids = [...servers, ...nodes].map(({ ID }) => ID);
     const saved = (await knownHosts(client, directory)).filter(({ id }) => ids.includes(id));
     const destinations = args.length > 0 ? args : saved.map(({ destination }) => destination);
@@ -72,11 +58,16 @@ Without arguments, it exits with 2 if it has left out a machine, such as one tha
 
     const logins = { destinations, optional, packages: flags.list('package') };
     return await withMachines(context, flags, logins, async (session, machines) => {
-      const plan = await planUpgrade(session, machines, await allMembers(cluster, client));
+      const plan = await planUpgrade(session, machines, await cluster.allMembers());
       session.report('Plan');
       for (const each of plan.done) session.report(`has ${each.package.path} already`, each.host);
       for (const each of plan.pending)
-        session.report(`upgrade from ${each.facts.version} to ${each.package.path}`, each.host);
+        session.report(
+          each.facts.version === each.package.version
+            ? `install or check ${each.package.path}`
+            : `upgrade from ${each.facts.version} to ${each.package.path}`,
+          each.host,
+        );
       if (plan.pending.some(({ facts }) => facts.checksum === '' && !facts.baseline))
         ui.warn('==> The present package was installed by hand. Keep its file, which you need to go back.');
       if (servers.length < 3 && plan.pending.some(({ facts }) => facts.agent?.serverId))
@@ -102,7 +93,7 @@ Without arguments, it exits with 2 if it has left out a machine, such as one tha
         ui.warn(`==> The agent on ${host.name} is stopped. "serai machine add ${host.name}" starts it.`);
       if (plan.leftOut.length > 0)
         ui.warn(
-          `==> Left out: ${plan.leftOut.join(', ')}. To upgrade them too, run this command again when they are up, and name any that it has not logged in to before.`,
+          `==> Left out: ${plan.leftOut.join(', ')}. To upgrade them too, name them. One that is down must be up first.`,
         );
       return args.length === 0 && plan.leftOut.length > 0 && !flags.bool('dry-run') ? incompleteExitCode : 0;
     });
@@ -121,20 +112,6 @@ async function reportBreaks({ ui }: CommandContext, client: ApiClient): Promise<
   );
 }
 
-async function refuseDuringReboot(client: ApiClient): Promise<void> {
-  // A cluster that is too old lacks the route. The plan then says which release it needs first.
-  const operations = await unlessStatus(
-    [404],
-    client.value(routes.operation.list, { options: { namespace: '*' } }),
-  );
-  const reboot = operations?.find((each) => each.Kind === machineRebootKind && isOperationOpen(each));
-  if (reboot)
-    throw new AppError(
-      'conflict',
-      `machines are being rebooted: see "serai operation status ${shortId(reboot.ID)}"`,
-    );
-}
-
 /** The snapshot contains secrets, so it goes into the context's private directory. */
 async function saveSnapshot(context: CommandContext, client: ApiClient, directory: string): Promise<void> {
   const time = formatTime(context.clock.nowMs()).replace(/[-:]/g, '');
@@ -144,47 +121,4 @@ async function saveSnapshot(context: CommandContext, client: ApiClient, director
   const { saveSnapshotFile } = await import('#storage');
   await saveSnapshotFile(client, { path, stale: false, key: undefined });
   context.ui.output(`==> Saved a snapshot to ${path}`);
-}
-
-/** Excludes other upgrades and reboots. `ensureLocked` takes the lock again if a server's restart has outlasted it. */
-async function whileLocked(
-  context: CommandContext,
-  client: ApiClient,
-  work: (ensureLocked: () => Promise<void>) => Promise<void>,
-): Promise<void> {
-  let lock = await acquireLock(context, client);
-  try {
-    await work(async () => {
-      if (lock.lost.aborted) {
-        await lock.release();
-        lock = await acquireLock(context, client);
-      }
-      await refuseDuringReboot(client);
-    });
-  } finally {
-    await lock.release();
-    // This fails if another upgrade has the lock by now.
-    await client.value(routes.variables.delete, { params: { path: machineUpgradeLockPath } }).catch(() => {});
-  }
-}
-
-async function acquireLock(context: CommandContext, client: ApiClient): Promise<HeldLock> {
-  const Lock = { ID: '', TTL: lockTtlMs * 1e6, LockDelay: 1e9 };
-  const body = { ...zero(Variable), Namespace: 'default', Path: machineUpgradeLockPath, Lock };
-  const isHeld = (error: unknown): boolean => error instanceof ApiError && error.status === 409;
-  const onWait = (waits: number): void => {
-    if (waits === 0)
-      context.ui.output('==> Waiting for the lock of another upgrade, which expires if that was killed');
-  };
-
-  const held = await retry(context, { everyMs: 2_000, forMs: 3 * lockTtlMs, when: isHeld, onWait }, () =>
-    client.value(routes.variables.put, {
-      params: { path: body.Path },
-      query: { 'lock-acquire': true },
-      body,
-    }),
-  ).catch((error: unknown) => {
-    throw isHeld(error) ? new AppError('conflict', 'another "serai machine upgrade" is running') : error;
-  });
-  return holdVariableLock(context, { client }, { ...body, Lock: { ...Lock, ID: held.Lock?.ID ?? '' } });
 }

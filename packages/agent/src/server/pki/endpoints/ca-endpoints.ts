@@ -11,6 +11,8 @@ import {
   revokeUnknownHolder,
   type Tx,
 } from '#state';
+import type { ClusterContext } from '../../cluster/context.ts';
+import { maintenanceUnderWay, quorumObstacle } from '../../cluster/sparing.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../../core/endpoint.ts';
 import { type Stamp, stampFor } from '../../core/stamp.ts';
 import { nodeDescriptions } from '../../nodes/node-descriptions.ts';
@@ -24,11 +26,28 @@ const maxReason = 512;
 const machineId = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
 
 /** Returns the RPC endpoints that rotate the CA and revoke certificates. */
-export function caEndpoints(context: PkiContext): readonly Endpoint[] {
+export function caEndpoints(context: PkiContext & ClusterContext): readonly Endpoint[] {
   return [
-    endpoint(Pki_Rotate, (args) => rotate(context, args)),
+    endpoint(Pki_Rotate, async (args, { signal }) => {
+      if (!args.Request && !args.Force) await requireRestartableServers(context, signal);
+      return await rotate(context, args);
+    }),
     endpoint(Pki_Revoke, (args) => revokeCertificates(context, args)),
   ];
+}
+
+/** A change of the trusted CAs restarts each server's etcd in turn. @throws AppError `conflict` */
+async function requireRestartableServers(context: ClusterContext, signal: AbortSignal): Promise<void> {
+  const others = context.servers.members.map(({ id }) => id);
+  if (!context.stateMembers || others.length === 0) return;
+  const obstacle =
+    maintenanceUnderWay(context.store.snapshot()) ||
+    (await quorumObstacle(context, [context.options.serverId, ...others], signal));
+  if (obstacle)
+    throw new AppError(
+      'conflict',
+      `nothing was changed, because each server's etcd would restart, and ${obstacle}`,
+    );
 }
 
 async function rotate(context: PkiContext, args: Args<typeof Pki_Rotate>): Promise<Reply<typeof Pki_Rotate>> {

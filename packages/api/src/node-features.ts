@@ -6,6 +6,8 @@ import type { Node } from './objects/node.ts';
 const attributes = {
   /** Runs tasks with names such as `alloc`, `secrets` or `.hidden`. */
   anyTaskName: 'serai.any_task_name',
+  /** Applies the limit of the API, and closes dynamic and published ports. */
+  incomingRules: 'serai.incoming_rules',
   /** Connects a session to a one-off run. A node that disables remote exec can't. */
   attach: 'serai.attach',
   /** Runs confined `raw_exec` tasks as their namespace's account. Only an agent that runs as root can. */

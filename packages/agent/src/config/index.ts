@@ -11,7 +11,6 @@ export { freeBridgeSubnet } from './address/bridge-subnet.ts';
 export { inNetwork, isLoopback, isPrivate, isPublic, isUnspecified } from './address/ip.ts';
 export { type InterfaceAddress, type NetworkInfo, systemNetwork } from './address/network.ts';
 export { chooseOwnAddress, vpnRange } from './address/own-address.ts';
-export { arrivalAddress } from './address/peer-listener.ts';
 export {
   addressFileName,
   canSwitchAddress,

@@ -76,7 +76,12 @@ export function checkFirewall(facts: FirewallFacts): {
     notes.push([networkNoteLabels.published, `open to the cluster's nodes, and to whom ${names} allows`]);
   else if (names !== '') {
     const what = `everybody can reach the published ${portList(open)} in spite of ${names}`;
-    conditions.push({ kind: 'exposure', id: 'published-ports', what, fix: allowListSetting });
+    conditions.push({
+      kind: 'exposure',
+      id: 'published-ports',
+      what,
+      fix: `serai network close <job>, or ${allowListSetting}`,
+    });
   }
   return { conditions, notes };
 }

@@ -17,7 +17,7 @@ export { NetworkView } from './cluster/view.ts';
 export { tryTunnel } from './cluster/wireguard.ts';
 export { listFirewall } from './firewall/firewall.ts';
 export * from './firewall/host-firewall.ts';
-export type { GuardFacts } from './firewall/port-guards.ts';
+export { closedDynamicPorts, type GuardFacts } from './firewall/port-guards.ts';
 export { runHostCommand } from './host-command.ts';
 export { machinePorts } from './machine-ports.ts';
 export { resolvConf } from './names/resolv-conf.ts';

@@ -2,12 +2,12 @@
 // Lists the ports on which a machine accepts connections, and says for each whether the internet can reach it. Pure.
 
 import { MachinePort, make } from '@serai/api';
-import { cidrContains, isLoopbackHost, parseCidr, parseIp } from '#base';
+import { isLoopbackHost } from '#base';
 import { protocolsOf } from './firewall/bridge-traffic.ts';
 import type { FirewallListing } from './firewall/host-firewall.ts';
 import { closedDynamicPorts, closesPorts, type GuardFacts } from './firewall/port-guards.ts';
 import { admitsStrangers, type PortVerdict, portVerdicts } from './firewall/port-verdict.ts';
-import { privateSources } from './firewall/task-access.ts';
+import { isPrivateSource } from './firewall/task-access.ts';
 import type { HostListener } from './node-listeners.ts';
 
 /** What decides who can connect to a machine. */
@@ -17,8 +17,10 @@ interface MachineFacts {
   readonly listing: FirewallListing | undefined;
   /** Undefined on a machine that runs no tasks. */
   readonly guards: GuardFacts | undefined;
-  /** The private address to which a NAT forwards the machine's public one, if any. */
-  readonly translatedAddress: string | undefined;
+  /** The interface of the default route. */
+  readonly uplink: string | undefined;
+  /** The addresses of all interfaces. */
+  readonly addresses: readonly { readonly name: string; readonly address: string }[];
   readonly apiAllowFrom: readonly string[];
   /** What the agent uses each port number for. */
   readonly services: ReadonlyMap<number, AgentService>;
@@ -42,12 +44,14 @@ type Reach = Pick<MachinePort, 'IsPublic' | 'Reason'>;
 const closed = (Reason: string): Reach => ({ IsPublic: false, Reason });
 const open = (Reason: string): Reach => ({ IsPublic: true, Reason });
 
-function isPrivateAddress(address: string): boolean {
-  const bytes = parseIp(address);
-  const networks = Object.values(privateSources).flatMap((all) =>
-    all.flatMap((each) => parseCidr(each) ?? []),
+const isPublicAddress = (address: string): boolean => !isPrivateSource(address) && !isLoopbackHost(address);
+
+/** Whether the internet may reach an IPv4 address through NAT, as at many providers: it is on an uplink without a public one. */
+function mayBeTranslated(address: string, { uplink, addresses }: MachineFacts): boolean {
+  const own = addresses.flatMap((each) =>
+    each.name === uplink && !each.address.includes(':') ? each.address : [],
   );
-  return bytes !== undefined && networks.some((network) => cidrContains(network, bytes));
+  return own.includes(address) && !own.some(isPublicAddress);
 }
 
 /** Returns a machine's ports beyond loopback, in ascending order. */
@@ -57,29 +61,39 @@ export function machinePorts(facts: MachineFacts): MachinePort[] {
       address: hostAddress,
       port: hostPort,
       protocol,
+      isIpv6: true,
       isPublished: true,
     })),
   );
   const listening = facts.listeners
     .filter(({ address }) => !isLoopbackHost(address))
+    .toSorted((a, b) => Number(a.isIpv6) - Number(b.isIpv6))
     .map((listener) => ({ ...listener, isPublished: false }));
   // A program may listen once for each address family, and Docker's proxy listens on a port that is published.
   const offers = new Map<string, Offer>(
     [...listening, ...published].map((offer) => [`${offer.port} ${offer.protocol} ${offer.address}`, offer]),
   );
-  const firewalls = (['ipv4', 'ipv6'] as const).map(
+  const [ofIpv4, ofIpv6] = (['ipv4', 'ipv6'] as const).map(
     (family) => facts.listing && portVerdicts(facts.listing, family),
   );
+  const hasPublicIpv6 = facts.addresses.some(
+    ({ address }) => address.includes(':') && isPublicAddress(address),
+  );
+  const reachOf = (offer: Offer): Reach => {
+    const main = firewallReach(offer, (offer.address.includes(':') ? ofIpv6 : ofIpv4)?.(offer), facts);
+    if (main.IsPublic || offer.address !== '' || !offer.isIpv6 || !hasPublicIpv6) return main;
+    const second = firewallReach(offer, ofIpv6?.(offer), facts);
+    return second.IsPublic ? open(`over IPv6: ${second.Reason}`) : main;
+  };
   return [...offers.values()]
     .sort((a, b) => a.port - b.port || a.protocol.localeCompare(b.protocol))
     .map((offer) => {
-      const verdict = firewalls[offer.address.includes(':') ? 1 : 0]?.(offer);
       return make(MachinePort, {
         Port: offer.port,
         Protocol: offer.protocol,
         Address: offer.address,
         Service: facts.services.get(offer.port)?.name ?? '',
-        ...(limitOf(offer, facts) ?? firewallReach(offer, verdict, facts)),
+        ...(limitOf(offer, facts) ?? reachOf(offer)),
       });
     });
 }
@@ -87,7 +101,7 @@ export function machinePorts(facts: MachineFacts): MachinePort[] {
 /** Returns what closes a port apart from the host's firewall, if anything does. */
 function limitOf({ address, port, isPublished }: Offer, facts: MachineFacts): Reach | undefined {
   const { guards, apiAllowFrom } = facts;
-  if (isPrivateAddress(address) && address !== facts.translatedAddress) return closed('private address');
+  if (isPrivateSource(address) && !mayBeTranslated(address, facts)) return closed('private address');
   if (facts.services.get(port)?.isApi && apiAllowFrom.length > 0)
     return closed(`only the cluster's machines and ${apiAllowFrom.join(', ')}`);
   if (!guards) return undefined;
@@ -109,7 +123,10 @@ function firewallReach(offer: Offer, verdict: PortVerdict | undefined, facts: Ma
   const { kind } = verdict.by;
   if (offer.isPublished && guards && !closesPorts(guards)) return open(`published in spite of ${kind}`);
   if (facts.services.get(offer.port)?.isAdmitted) return open(`the agent opens it in ${kind}`);
-  if (admitsStrangers(verdict)) return open(`${kind} allows it`);
-  const allowed = verdict.rules.flatMap(({ network, isAccepted }) => (isAccepted && network) || []);
+  if (admitsStrangers(verdict, facts.uplink)) return open(`${kind} allows it`);
+  if (verdict.isUncertain && !offer.isPublished) return open(`${kind} has a rule for it that may allow it`);
+  const allowed = verdict.rules.flatMap(
+    ({ network, interfaceName, isAccepted }) => (isAccepted && (network ?? interfaceName)) || [],
+  );
   return closed(allowed.length > 0 ? `${kind} allows only ${allowed.join(', ')}` : `${kind} blocks it`);
 }

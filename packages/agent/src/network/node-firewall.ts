@@ -6,7 +6,7 @@ import { readFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
 import { bool, decode, IncomingRules, int, list, map, opt, ptr, type Static, str, struct } from '@serai/api';
-import { AppError, type Logger, writeFileAtomic } from '#base';
+import { AppError, defaultRouteInterface, type Logger, writeFileAtomic } from '#base';
 import { ApiGate } from './api-gate.ts';
 import type { BridgeOptions } from './bridge-network.ts';
 import { interfacePrefixes } from './cluster/rules.ts';
@@ -14,9 +14,9 @@ import type { BridgeTraffic, IpFamily } from './firewall/bridge-traffic.ts';
 import { Firewall, type FirewallPolicy } from './firewall/firewall.ts';
 import type { FirewallListing } from './firewall/host-firewall.ts';
 import {
-  closesPorts,
   filteredPorts,
   type GuardFacts,
+  isClosable,
   isOfFamily,
   portGuards,
 } from './firewall/port-guards.ts';
@@ -141,7 +141,7 @@ export class NodeFirewall {
   get status(): FirewallStatus {
     const { listing, admissionError } = this.#firewall;
     const facts = this.guardFacts();
-    const bypassing = closesPorts(facts) ? [] : facts.published;
+    const bypassing = facts.published.filter(({ hostPort }) => !isClosable(hostPort, facts));
     const published = [...new Set(bypassing.map(({ hostPort }) => hostPort))].sort((a, b) => a - b);
     return { listing, admissionError, published, rulesError: this.#rulesError };
   }
@@ -252,12 +252,14 @@ export class NodeFirewall {
   }
 
   /** Returns those of these published ports that the host's firewall closed at the last sync. */
-  closedPorts(numbers: readonly number[]): FilteredPort[] {
+  async closedPorts(numbers: readonly number[]): Promise<FilteredPort[]> {
     const { listing } = this.#firewall;
     const facts = this.guardFacts();
     const published = facts.published.filter(({ hostPort }) => numbers.includes(hostPort));
     const filtered = listing ? filteredPorts({ ...facts, published }, listing, 'ipv4') : [];
-    return filtered.filter((port) => !admitsStrangers(port));
+    if (filtered.length === 0) return [];
+    const uplink = defaultRouteInterface((await this.#deps.machine.read('/proc/net/route')) ?? '');
+    return filtered.filter((port) => !admitsStrangers(port, uplink));
   }
 
   #saveGuards(): Promise<void> {

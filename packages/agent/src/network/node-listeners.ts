@@ -14,6 +14,8 @@ export interface HostListener {
   readonly address: string;
   readonly port: number;
   readonly protocol: string;
+  /** Whether it is an IPv6 socket. On all addresses, that usually accepts IPv4 too. */
+  readonly isIpv6: boolean;
 }
 
 /** The kernel's socket tables, and the state of a socket that accepts traffic: LISTEN for TCP, unconnected for UDP. */
@@ -37,6 +39,7 @@ async function readTables(
         address: addressOf(address),
         port: Number.parseInt(port, 16),
         protocol: name.slice(0, 3),
+        isIpv6: name.endsWith('6'),
       }));
     }),
   );
@@ -59,7 +62,7 @@ function addressOf(hex: string): string {
  */
 export function freeHostPorts(
   ports: readonly AllocatedPortMapping[],
-  listeners: readonly Omit<HostListener, 'protocol'>[],
+  listeners: readonly Pick<HostListener, 'address' | 'port'>[],
   { publishEverywhere }: { readonly publishEverywhere: boolean },
 ): HostPort[] {
   return ports.flatMap((mapping) => {

@@ -136,6 +136,23 @@ describe('machines over SSH', { skip: skipWithoutMachines() || withoutShipped },
     assert.doesNotMatch(await site.run('serai var list'), /machine-upgrade/);
   });
 
+  test('an upgrade whose new agent does not start goes back by itself', {
+    skip: skipUnlessNightly(),
+  }, async () => {
+    // The package counts as another one, and the agent fails for as long as the previous one is kept.
+    await m1.ok(`cd /var/cache/serai-packages; echo other >installed.sha256; rm -f previous.deb
+      mkdir -p /etc/systemd/system/serai.service.d
+      printf '[Service]\\nExecStartPre=/usr/bin/test ! -e %s/previous.deb\\n' $PWD >/etc/systemd/system/serai.service.d/fail.conf
+      systemctl daemon-reload`);
+    assert.match(
+      await site.run(`serai machine upgrade ${options} m1`, 1),
+      /m1 went back to Serai \S+, and is healthy/,
+    );
+    await m1.ok(
+      'rm /etc/systemd/system/serai.service.d/fail.conf; systemctl daemon-reload; systemctl is-active serai',
+    );
+  });
+
   test('a removed server that returns is not ready, and can be reset and added again', {
     skip: skipUnlessNightly(),
   }, async () => {

@@ -69,7 +69,7 @@ describe('Debian 13 in a virtual machine', () => {
     vm = await Vm.create(image, directory);
     await vm.boot();
     await vm.copy(deb, 'serai.deb');
-    await vm.ok(`dpkg -i serai.deb; ufw allow 22/tcp; ufw allow 443/tcp; ufw --force enable
+    await vm.ok(`dpkg -i serai.deb; ufw allow 22/tcp; ufw allow 443,8080/tcp; ufw --force enable
       mkdir -p image/bin; cp /bin/busybox image/bin; chroot image /bin/busybox --install -s /bin
       tar -C image -c . | docker import - busybox:1`);
     await enforceWgProfile(vm);

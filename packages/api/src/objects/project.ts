@@ -79,8 +79,8 @@ export const ProjectService = struct('ProjectService', {
   ScalingProblem: str,
   /** Its published ports, as `ip:port`. */
   Addresses: list(str),
-  /** For each of those that a host's firewall closed when its instance started, a sentence with the command that opens it. */
-  ClosedPorts: opt(list(str)),
+  /** For each of those that was closed when its instance was created: a sentence with the command that opens it, and that instance's index. */
+  ClosedPorts: opt(list(struct('ClosedPort', { Text: str, CreateIndex: uint }))),
   /**
    * `healthy`, `starting`, `degraded` (it serves, but some requests fail, or an instance fails or is missing), `crashing`,
    * `unhealthy` (a check fails, and no instance serves), `failing` (its checks pass, but all requests of a route fail),

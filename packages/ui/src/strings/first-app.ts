@@ -54,7 +54,7 @@ export const firstAppStrings = {
     'Install and start Docker on a node; Serai detects it by itself. Until then, the app stays pending.',
   noIngress: 'No node runs the ingress',
   noIngressHint:
-    'The host name won’t be served. Add ingress { enabled = true } to a client’s configuration and restart it, or add a machine with serai join -ingress.',
+    'The host name won’t be served. Run serai machine add -ingress for a new or an existing machine.',
   nodesHidden:
     'Your token can’t read nodes (requires node:read), so this page can’t check that one has Docker.',
 } as const;

@@ -2,14 +2,13 @@
 // Reads on which ports an agent's machine accepts connections, and who can reach them.
 
 import type { MachinePort } from '@serai/api';
-import { splitHostPort } from '#base';
-import { arrivalAddress, systemNetwork } from '#config';
+import { systemNetwork } from '#config';
 import { type GuardFacts, listFirewall, machinePorts, networkHost, readListeners } from '#network';
 import type { AgentOptions } from '../options.ts';
 
 type Services = Parameters<typeof machinePorts>[0]['services'];
 
-function servicesOf({ http, server, client, gossip, state, catalog }: AgentOptions): Services {
+function servicesOf({ http, server, client, gossip, state, catalog, tls }: AgentOptions): Services {
   const named = (name: string, ports: readonly (number | undefined)[], more = {}) =>
     ports.flatMap((port) => (port ? [[port, { name, ...more }] as const] : []));
   const ofAddresses = (addresses: readonly { readonly port: number }[] = []) =>
@@ -19,7 +18,7 @@ function servicesOf({ http, server, client, gossip, state, catalog }: AgentOptio
     ...named('API', ofAddresses(http.addresses), { isApi: true }),
     ...named('web UI', ofAddresses(http.browserAddresses), { isApi: true }),
     ...named('catalog', [...ofAddresses(catalog?.http), ...ofAddresses(catalog?.https)], { isApi: true }),
-    ...named('RPC', [server?.rpcBind?.port], { isApi: true }),
+    ...named('RPC', [server?.rpcBind?.port], { isApi: tls.rpc }),
     ...named('gossip', [gossip?.bind.port]),
     ...named('etcd', [etcd]),
     ...named('cluster network', [client?.clusterNetwork.port], { isAdmitted: true }),
@@ -39,15 +38,13 @@ export async function agentPorts(
     readListeners(networkHost),
     networkHost.isRoot ? listFirewall(networkHost.run, { withIpv6: true }) : undefined,
   ]);
-  const advertised =
-    options.server?.rpcAdvertise.host ?? splitHostPort(options.client?.httpAddr ?? '')?.host ?? '';
-  const arrival = arrivalAddress(advertised, systemNetwork());
-  const translatedAddress = arrival === advertised ? undefined : arrival;
+  const { defaultInterface: uplink, addresses } = systemNetwork();
   return machinePorts({
     listeners,
     listing,
     guards,
-    translatedAddress,
+    uplink,
+    addresses,
     apiAllowFrom,
     services: servicesOf(options),
   });

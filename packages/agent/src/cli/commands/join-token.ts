@@ -62,6 +62,7 @@ the cluster's CA key, so that the joining machine cannot be misled into another 
       'Error creating the join token',
       client.value(routes.pki.createJoinToken, { body }),
     );
+    for (const warning of reply.Warnings ?? []) context.ui.warn(`==> WARNING: ${warning}`);
     if (flags.bool('json')) {
       context.ui.output(formatJson(reply));
       return 0;

@@ -3,7 +3,7 @@
 
 import { type MachinePorts, routes } from '@serai/api';
 import { UsageError } from '#base';
-import { type Command, defineCommand, incompleteExitCode } from '../command.ts';
+import { type Command, type CommandContext, defineCommand, incompleteExitCode } from '../command.ts';
 import { exactArgs } from '../common-flags.ts';
 import { connect } from '../connection/api.ts';
 import { dataFlags, printData, schemaOf } from '../output/data.ts';
@@ -44,6 +44,12 @@ management token, and exits with 2 if a machine did not report.`,
   },
 });
 
+function reportIgnored({ ui }: CommandContext, nodes: readonly string[] | null): number {
+  if (!nodes?.length) return 0;
+  ui.warn(`This has no effect on ${nodes.join(', ')} until they run this release of Serai.`);
+  return incompleteExitCode;
+}
+
 function portsCommand(Open: boolean, definition: Pick<Command, 'usage' | 'help'>): Command {
   return defineCommand({
     ...definition,
@@ -53,10 +59,13 @@ function portsCommand(Open: boolean, definition: Pick<Command, 'usage' | 'help'>
     run: async (context, flags, [id, ...Labels]) => {
       if (id === undefined) throw new UsageError('this command takes a job, and the labels of its ports');
       const { client } = connect(context, flags);
-      await client.value(routes.network.openPorts, { params: { id }, body: { Labels, Open } });
+      const { IgnoredBy } = await client.value(routes.network.openPorts, {
+        params: { id },
+        body: { Labels, Open },
+      });
       const which = Labels.length > 0 ? Labels.join(', ') : 'all ports';
       context.ui.output(`${Open ? 'Opened' : 'Closed'} ${which} of job "${id}". See "serai network ports".`);
-      return 0;
+      return reportIgnored(context, IgnoredBy);
     },
   });
 }
@@ -89,10 +98,12 @@ out. It needs a management token. If your address changes, run it on a server.`,
   run: async (context, flags, args) => {
     if (flags.bool('off') === args.length > 0) throw new UsageError('pass the networks, or -off');
     const AllowFrom = args.flatMap((list) => list.split(','));
-    await connect(context, flags).client.value(routes.network.limitApi, { body: { AllowFrom } });
+    const { IgnoredBy } = await connect(context, flags).client.value(routes.network.limitApi, {
+      body: { AllowFrom },
+    });
     const who =
       AllowFrom.length > 0 ? `only the cluster's machines and ${AllowFrom.join(', ')}` : 'all networks';
     context.ui.output(`The API accepts ${who}.`);
-    return 0;
+    return reportIgnored(context, IgnoredBy);
   },
 });

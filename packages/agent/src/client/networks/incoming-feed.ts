@@ -8,6 +8,8 @@ import type { RpcCaller } from '#rpc';
 
 /** Maximum wait in milliseconds of a client's blocking query for the nodes' addresses. */
 const maxAddressesWaitMs = 300_000;
+/** Number of addresses from which a client pauses between its queries, for a millisecond per address. */
+const manyAddresses = 100;
 /** Nomad's servers never respond, so the pauses grow long. */
 const retryBackoff = { minMs: 200, maxMs: 15_000 };
 
@@ -88,6 +90,9 @@ export class IncomingFeed {
           await apply({ nodes: reply.Addresses ?? [], rules: reply.Rules ?? undefined });
         [Digest, failures] = [reply.Digest, 0];
         this.#first.resolve();
+        // Each new node changes the reply to all others, so those of a large cluster take changes in batches.
+        const count = reply.Addresses?.length ?? 0;
+        if (count > manyAddresses) await clock.sleep(count, signal);
       } catch (error) {
         if (signal.aborted) throw error;
         this.#first.resolve();

@@ -185,14 +185,20 @@ async function haveAllowLists(session: ComposeSession): Promise<boolean> {
   return ready.length > 0;
 }
 
-/** Returns where a running project is reached: its URLs at the ingress, its published ports, and which of those are closed. */
-export async function composeAddresses({ client }: ComposeSession, id: string): Promise<string[]> {
+/** Returns where a running project is reached: its URLs at the ingress, its published ports, and which of those a release has found closed. */
+export async function composeAddresses(
+  { client }: ComposeSession,
+  id: string,
+  started: Pick<Operation, 'ModifyIndex'>,
+): Promise<string[]> {
   const { URLs, Services } = await client.value(routes.project.get, { params: { id } });
   const ports = Services?.flatMap(
     ({ Name, Addresses }) => Addresses?.map((each) => `${each} (${Name})`) ?? [],
   );
-  const closed = Services?.flatMap(({ ClosedPorts }) => ClosedPorts ?? []);
-  return [...(URLs ?? []), ...(ports ?? []), ...(closed ?? [])];
+  const closed = (Services ?? [])
+    .flatMap(({ ClosedPorts }) => ClosedPorts ?? [])
+    .flatMap(({ Text, CreateIndex }) => (CreateIndex > started.ModifyIndex ? Text : []));
+  return [...(URLs ?? []), ...(ports ?? []), ...new Set(closed)];
 }
 
 /** Drops the note about local certificates from a release's findings if the ingress is known to use an ACME CA. */

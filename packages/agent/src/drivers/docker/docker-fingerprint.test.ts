@@ -30,6 +30,13 @@ test('a node keeps containers if its driver can, and its engine is not Podman', 
   );
 });
 
+test("Docker's snap is unhealthy, with its remedy", async (t) => {
+  const system = { DockerRootDir: '/var/snap/docker/common/var-lib-docker' };
+  const engine = { forget: () => {}, info: async () => ({}), read: async () => system };
+  const found = await new DockerFingerprint(parsePluginConfig({}), engine as never, true).read(t.signal);
+  assert.match(`${found.health}: ${found.description}`, /^unhealthy: .*snap remove docker/);
+});
+
 test('a node shows that Docker creates its network namespaces', async (t) => {
   const creates = async (SecurityOptions: string[], mayAdopt: boolean): Promise<boolean> => {
     const engine = { forget: () => {}, info: async () => ({}), read: async () => ({ SecurityOptions }) };

@@ -5,7 +5,7 @@ import type { IncomingRules } from '@serai/api';
 import { type IpFamily, protocolsOf } from './bridge-traffic.ts';
 import type { FirewallListing } from './host-firewall.ts';
 import { portVerdicts } from './port-verdict.ts';
-import type { FilteredPort, NodePort, TaskAccess } from './task-access.ts';
+import { type FilteredPort, isPrivateSource, type NodePort, type TaskAccess } from './task-access.ts';
 
 /** What decides who may reach the ports of a node's allocations. */
 export interface GuardFacts {
@@ -30,7 +30,8 @@ export const isOfFamily = (address: string, family: IpFamily): boolean =>
 export const closesPorts = ({ nodes, rules, opensPorts }: GuardFacts): boolean =>
   nodes.length > 0 && rules !== undefined && !opensPorts;
 
-const isClosable = (port: number, facts: GuardFacts): boolean =>
+/** Whether that applies to a port, which an operator may have opened. */
+export const isClosable = (port: number, facts: GuardFacts): boolean =>
   closesPorts(facts) && !facts.rules?.OpenPorts?.includes(port);
 
 /** Returns the published ports that the host's firewall restricts. An allow list takes its place. */
@@ -64,6 +65,9 @@ export function portGuards(
   const dynamicPorts = closedDynamicPorts(facts).map(everywhere);
   const filtered = listing ? filteredPorts(facts, listing, family) : [];
   if (ports.length + dynamicPorts.length + filtered.length === 0) return undefined;
-  const allowFrom = [...facts.nodes, ...(facts.allowFrom ?? [])].filter((each) => isOfFamily(each, family));
+  // Dynamic ports admit private networks anyway, which saves a rule for each node of most clusters.
+  const nodes =
+    ports.length + filtered.length > 0 ? facts.nodes : facts.nodes.filter((each) => !isPrivateSource(each));
+  const allowFrom = [...nodes, ...(facts.allowFrom ?? [])].filter((each) => isOfFamily(each, family));
   return { allowFrom, ports, dynamicPorts, filteredPorts: filtered };
 }

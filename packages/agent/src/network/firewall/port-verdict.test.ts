@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { portVerdicts } from './port-verdict.ts';
+import { admitsStrangers, portVerdicts } from './port-verdict.ts';
 
 const saved = (policy: string, rules: readonly string[]): string =>
   ['*filter', `:INPUT ${policy} [0:0]`, ...rules.map((rule) => `-A INPUT ${rule}`), 'COMMIT'].join('\n');
@@ -37,6 +37,31 @@ test('a rule that is not understood opens nothing', () => {
   assert.equal(decisions('ACCEPT', `! -s 10.0.0.0/8 ${http} -j DROP`), '-all');
   assert.equal(decisions('ACCEPT', '! -i eth1 -j DROP'), '-all');
   assert.equal(decisions('ACCEPT', '-m conntrack --ctstate INVALID -j DROP'), 'open');
+});
+
+test("fail2ban's bans and rate limits leave a port open", () => {
+  assert.equal(decisions('ACCEPT', `${http} -m set --match-set f2b-nginx src -j REJECT`), 'open');
+  assert.equal(decisions('ACCEPT', `${http} -m connlimit --connlimit-above 50 -j DROP`), 'open');
+  const bans = (source: string): string => `table inet f2b-table { # handle 1
+\tchain f2b-chain { # handle 2
+\t\ttype filter hook input priority filter - 1; policy accept;
+\t\ttcp dport { 80, 443 } ip saddr ${source} reject with icmp port-unreachable # handle 3
+\t}
+}
+`;
+  const iptables = saved('DROP', ['-s 192.0.2.9/32 -j DROP', `${http} -j ACCEPT`]);
+  const rules = (nft: string) =>
+    portVerdicts({ iptables, nft }, 'ipv4')({ port: 80, protocol: 'tcp' })?.rules;
+  const own = [{ network: '192.0.2.9/32', isAccepted: false }, { isAccepted: true }];
+  assert.deepEqual(rules(bans('@addr-set-nginx')), own);
+  assert.deepEqual(rules(bans('192.0.2.8')), [{ network: '192.0.2.8', isAccepted: false }, ...own]);
+});
+
+test("a rule for a VPN's interface does not open a port to the internet", () => {
+  const iptables = saved('DROP', ['-i tailscale0 -j ACCEPT']);
+  const verdict = portVerdicts({ iptables, nft: '' }, 'ipv4')({ port: 80, protocol: 'tcp' });
+  assert.ok(verdict);
+  assert.deepEqual([admitsStrangers(verdict, 'eth0'), admitsStrangers(verdict, 'tailscale0')], [false, true]);
 });
 
 // maxSourceRules

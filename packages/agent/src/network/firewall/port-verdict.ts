@@ -2,7 +2,7 @@
 // Works out whom the host's firewall lets connect to a port. Pure. A published port is forwarded before that firewall
 // sees it, so the agent repeats these decisions in rules of its own.
 
-import { parseCidr } from '#base';
+import { matchesGlob, parseCidr } from '#base';
 import type { IpFamily } from './bridge-traffic.ts';
 import { type FirewallListing, filterChains, firewallKindOf, type HostFirewall } from './host-firewall.ts';
 import { type HostChain, type HostRule, isAdmission, jumpTarget, maxJumpDepth } from './host-rules.ts';
@@ -26,6 +26,8 @@ export interface SourceRule extends Source {
 export interface PortVerdict {
   readonly by: Pick<HostFirewall, 'kind' | 'chain'>;
   readonly rules: readonly SourceRule[];
+  /** Whether a rule that is not understood may let further connections through to a program of the host. */
+  readonly isUncertain?: boolean;
 }
 
 /** A port with its protocol. */
@@ -36,9 +38,13 @@ export interface ProtocolPort {
 
 const matchesAll = ({ network, interfaceName }: Source): boolean => !network && !interfaceName;
 
-/** Whether addresses that no rule names can connect, on some interface. */
-export function admitsStrangers({ rules }: PortVerdict): boolean {
-  return rules.some(({ network, isAccepted }) => isAccepted && !network);
+/** Whether addresses that no rule names can connect through an interface, usually that of the default route. */
+export function admitsStrangers({ rules }: PortVerdict, through: string | undefined): boolean {
+  const isOwn = (name: string): boolean => matchesGlob(name, through ?? '');
+  const first = rules.find(
+    ({ network, interfaceName }) => !network && (!interfaceName || isOwn(interfaceName)),
+  );
+  return first?.isAccepted === true;
 }
 
 /** Returns a function that says how the host's firewalls restrict a port, or undefined if they don't. */
@@ -48,16 +54,28 @@ export function portVerdicts(
 ): (port: ProtocolPort) => PortVerdict | undefined {
   const chains = filterChains(listing, family);
   return (port) => {
-    const [verdict, second] = chains.flatMap((chain): PortVerdict[] => {
+    const verdicts = chains.flatMap((chain): PortVerdict[] => {
       const kind = chain.hook === 'input' && firewallKindOf(chain, listing.iptables !== undefined);
       if (!kind) return [];
-      const rules = decisive(chainRules(chain, { chains, family, port, from: {}, depth: 0 }), chain);
+      const unknown: HostRule[] = [];
+      const rules = decisive(chainRules(chain, { chains, family, port, from: {}, depth: 0, unknown }), chain);
       const by = { kind, chain: `${chain.table} ${chain.name}`.trim() };
-      return rules.every(({ isAccepted }) => isAccepted) ? [] : [{ by, rules }];
+      return rules.every(({ isAccepted }) => isAccepted)
+        ? []
+        : [{ by, rules, ...(unknown.length > 0 && { isUncertain: true }) }];
     });
-    // One list of rules can't express that a connection must pass two firewalls.
-    return verdict && second ? { by: verdict.by, rules: [{ isAccepted: false }] } : verdict;
+    return combined(verdicts);
   };
+}
+
+/** A connection must pass every firewall. One list of rules can express that only if all others just ban some sources. */
+function combined(verdicts: readonly PortVerdict[]): PortVerdict | undefined {
+  const isBanList = ({ rules }: PortVerdict): boolean =>
+    rules.every((rule) => rule.isAccepted === matchesAll(rule));
+  const [main, ...others] = verdicts.toSorted((a, b) => Number(isBanList(a)) - Number(isBanList(b)));
+  if (!main) return undefined;
+  if (!others.every(isBanList)) return { by: main.by, rules: [{ isAccepted: false }], isUncertain: true };
+  return { ...main, rules: [...others.flatMap(({ rules }) => rules.slice(0, -1)), ...main.rules] };
 }
 
 /** Returns the rules up to the first one that matches everything, which may be the chain's policy. */
@@ -77,6 +95,8 @@ interface Walk {
   /** The source for which the chain was entered. */
   readonly from: Source;
   readonly depth: number;
+  /** Receives the rules that name the port and accept, but are not understood. */
+  readonly unknown: HostRule[];
 }
 
 function* chainRules(chain: HostChain, walk: Walk): Generator<SourceRule> {
@@ -89,6 +109,7 @@ function* chainRules(chain: HostChain, walk: Walk): Generator<SourceRule> {
 
     const sources = sourcesOf(rule, walk);
     if (!sources && isMeantToClose(rule)) yield { ...walk.from, isAccepted: false };
+    if (!sources && rule.ports && rule.verdict === 'accept') walk.unknown.push(rule);
     const target = jumpTarget(walk.chains, chain, rule);
     for (const from of sources ?? []) {
       if (target) yield* chainRules(target, { ...walk, from, depth: walk.depth + 1 });
@@ -98,10 +119,15 @@ function* chainRules(chain: HostChain, walk: Walk): Generator<SourceRule> {
   }
 }
 
-/** Whether a rule with unknown conditions denies ordinary connections: it names the port, or spares only some sources. */
+/**
+ * Whether a rule with unknown conditions denies ordinary connections: it spares only some sources, or names the port on
+ * one address. Others, such as rate limits and the sets of fail2ban, deny only a few.
+ */
 function isMeantToClose({ verdict, ports, text }: HostRule): boolean {
-  const sparesSome = /! -[si] |(saddr|iif|iifname) != /.test(text) && !/\b(lo|docker0)\b/.test(text);
-  return verdict === 'deny' && (ports !== undefined || sparesSome);
+  const sparesSome =
+    /! (-[si]|--match-set) |(saddr|iif|iifname) != /.test(text) && !/\b(lo|docker0)\b/.test(text);
+  const namesAddress = ports !== undefined && / -d |\bdaddr /.test(text) && !/ -s |saddr /.test(text);
+  return verdict === 'deny' && (sparesSome || namesAddress);
 }
 
 /** Returns the sources that a rule matches, or undefined if it has conditions that are not understood. */

@@ -8,6 +8,7 @@
 //
 // The operator's explicit rules come before the admission of tasks, so they can still deny a port.
 
+import { cidrContains, parseCidr, parseIp } from '#base';
 import type { IpFamily } from './bridge-traffic.ts';
 import type { PortVerdict } from './port-verdict.ts';
 
@@ -28,6 +29,16 @@ export const privateSources: Readonly<Record<IpFamily, readonly string[]>> = {
   ipv4: ['10.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16', '100.64.0.0/10', '169.254.0.0/16'],
   ipv6: ['fc00::/7', 'fe80::/10'],
 };
+
+const privateNetworks = Object.values(privateSources).flatMap((all) =>
+  all.flatMap((each) => parseCidr(each) ?? []),
+);
+
+/** Whether an IP address is in one of those networks. */
+export function isPrivateSource(address: string): boolean {
+  const bytes = parseIp(address);
+  return bytes !== undefined && privateNetworks.some((network) => cidrContains(network, bytes));
+}
 
 /** The cluster network's range, and the UDP port of its tunnel, or 0 on a node without peers. */
 export interface ClusterUse {

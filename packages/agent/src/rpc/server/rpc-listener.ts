@@ -54,7 +54,7 @@ export interface RpcListenerDependencies {
   readonly nodes?: NodeConnections;
   /** Without it the port is plain. */
   readonly tls?: TlsStore;
-  /** Returns false for a connection from outside the API's networks. Only an agent's certificate then gets it in. */
+  /** Returns false for a connection from outside the API's networks. Only an agent's certificate then gets it through TLS. */
   readonly admits?: (socket: Socket) => boolean;
   /** The methods that agents without a certificate may call on the join channel. Absent: joins are not accepted. */
   readonly join?: {
@@ -193,7 +193,7 @@ export class RpcListener {
     const store = this.#front?.store;
     const connection = this.#connect(transport, from, {
       tls: {
-        plainAllowed: () => store?.rpc !== 'required' && this.#admits(transport),
+        plainAllowed: () => store?.rpc !== 'required',
         start: store && store.rpc !== 'off' ? () => secure() : undefined,
         join: store && store.rpc !== 'off' && this.#dependencies.join ? () => join() : undefined,
       },
@@ -262,7 +262,7 @@ export class RpcListener {
         const accepted = await this.#front?.accept(raw);
         if (!accepted) return;
         const { socket, peer, generation } = accepted;
-        if (!peer?.roles.some(({ role }) => role !== 'cli') && !this.#admits(socket)) {
+        if (peer?.roles.every(({ role }) => role === 'cli') && !this.#admits(socket)) {
           socket.destroy();
           throw new AppError('denied', outsideApiNetworks);
         }

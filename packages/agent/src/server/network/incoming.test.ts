@@ -28,6 +28,8 @@ test('the upgrade keeps the ports and ingress nodes that are in use, and only th
   });
   const rules = async () => (await cluster.call(Ingress_GetNodeAddresses, { NodeID })).Rules;
   await cluster.run(jobWithPorts('old', ports));
+  await cluster.run(jobWithPorts('stopped', { DynamicPorts: ports.DynamicPorts }));
+  await cluster.stopJob('stopped');
   await write((tx) => {
     tx.delete('schema', 'version');
     updateIngressSettings(tx, { Settings: { ...ingressSettingsRow(tx).Settings, Nodes: null } });
@@ -37,6 +39,11 @@ test('the upgrade keeps the ports and ingress nodes that are in use, and only th
   await cluster.call(Ingress_GetView, { NodeID });
 
   await write((tx) => raiseSchemaVersion(tx, '0.7.0'));
+  const granted = (): string[] => Array.from(cluster.state.list('openPorts'), ({ JobID }) => JobID);
+  assert.deepEqual(granted(), ['old', 'stopped']);
+  await cluster.stopJob('stopped', { purge: true });
+  await cluster.settle();
+  assert.deepEqual(granted(), ['old'], 'a later job of that name gets no grant');
   await cluster.run(jobWithPorts('new', { DynamicPorts: ports.DynamicPorts }));
   const inUse = cluster.live('old')[0]?.AllocatedResources?.Shared.Ports?.map(({ Value }) => Value);
   assert.equal(inUse?.length, 2);
@@ -59,7 +66,7 @@ test('the limit of the API takes only networks, and admits this machine and the 
   const limit = (...AllowFrom: string[]) => cluster.call(Network_LimitAPI, { AllowFrom });
   await assert.rejects(limit('example.com'), /not an IP address or a network/);
   await assert.rejects(limit(...Array.from({ length: 101 }, (_, i) => `10.0.0.${i}`)), /at most 100/);
-  await limit('203.0.113.0/24', '2001:db8::/32');
+  assert.deepEqual((await limit('203.0.113.0/24', '2001:db8::/32')).IgnoredBy, ['node-0']);
   const admitted = ['::ffff:203.0.113.7', '2001:db8::1', '198.51.100.9', '127.0.0.1'];
   assert.deepEqual(
     [...admitted, '198.51.100.10', '2001:db9::1'].filter((remoteAddress) =>

@@ -8,8 +8,10 @@ import {
   type Job,
   Network_LimitAPI,
   Network_OpenPorts,
+  nodeSupports,
 } from '@serai/api';
 import { AppError, parseCidr, splitHostPort } from '#base';
+import { hostPortLabels } from '#model';
 import { ApiGate } from '#network';
 import {
   apiAllowFrom,
@@ -61,15 +63,19 @@ function gateFor({ servers }: GateContext, state: StateReader, allowed: readonly
   return new ApiGate([...withTaskNetwork(state, allowed), ...machines]);
 }
 
-const gates = new WeakMap<StateReader, ApiGate>();
+const gates = new WeakMap<GateContext['store'], { readonly key: string; readonly gate: ApiGate }>();
 
-/** Returns who may reach a server's API, or undefined if everybody may. */
+/** Returns who may reach a server's API, or undefined if everybody may. Each request asks. */
 export function serverApiGate(context: GateContext): ApiGate | undefined {
   const state = context.store.snapshot();
   const allowed = apiAllowFrom(state);
   if (allowed.length === 0) return undefined;
-  const gate = gates.get(state) ?? gateFor(context, state, allowed);
-  gates.set(state, gate);
+  const indexes = (['nodes', 'apiLimit', 'networkSettings'] as const).map((table) => state.tableIndex(table));
+  const key = [...indexes, ...context.servers.members.map(({ address }) => address)].join();
+  const known = gates.get(context.store);
+  if (known?.key === key) return known.gate;
+  const gate = gateFor(context, state, allowed);
+  gates.set(context.store, { key, gate });
   return gate;
 }
 
@@ -77,6 +83,9 @@ function requireUpgrade(state: StateReader): void {
   if (!isUpgraded(state))
     throw new AppError('conflict', 'this needs all servers upgraded first: see "serai server members"');
 }
+
+const olderNodes = (state: StateReader): string[] =>
+  [...state.nodes()].flatMap((node) => (nodeSupports(node, 'incomingRules') ? [] : node.Name));
 
 function checkNetworks(networks: readonly string[]): void {
   if (networks.length > maxApiNetworks)
@@ -91,14 +100,7 @@ function checkNetworks(networks: readonly string[]): void {
 
 function checkLabels(job: Job | undefined, labels: readonly string[]): void {
   if (!job) throw new AppError('not-found', 'job not found');
-  const known = (job.TaskGroups ?? [])
-    .flatMap(({ Networks, Tasks }) => [
-      Networks,
-      ...(Tasks ?? []).map(({ Resources }) => Resources?.Networks),
-    ])
-    .flatMap((networks) => networks ?? [])
-    .flatMap(({ ReservedPorts, DynamicPorts }) => [...(ReservedPorts ?? []), ...(DynamicPorts ?? [])])
-    .map(({ Label }) => Label);
+  const known = hostPortLabels(job);
   if (labels.length === 0 || labels.some((label) => !known.includes(label)))
     throw new AppError('invalid', `name ports of job "${job.ID}", which has: ${known.join(', ') || 'none'}`);
 }
@@ -131,7 +133,7 @@ export function incomingEndpoints(context: NetworkContext): readonly Endpoint[] 
         const kept = before.filter((label) => labels.length > 0 && !labels.includes(label));
         setOpenPorts(tx, job, args.Open ? [...before, ...labels] : kept);
       });
-      return { Index: index };
+      return { Index: index, IgnoredBy: args.Open ? [] : olderNodes(store.snapshot()) };
     }),
     endpoint(Network_LimitAPI, async ({ AllowFrom, Via }, rpc) => {
       const allowed = [...new Set(AllowFrom)];
@@ -152,7 +154,7 @@ export function incomingEndpoints(context: NetworkContext): readonly Endpoint[] 
         requireUpgrade(tx);
         limitApi(tx, allowed);
       });
-      return { Index: index };
+      return { Index: index, IgnoredBy: allowed.length > 0 ? olderNodes(store.snapshot()) : [] };
     }),
   ];
 }

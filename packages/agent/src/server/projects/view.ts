@@ -101,9 +101,11 @@ function serviceView(report: ServiceReport, observed: Observations): ProjectServ
   const ports = publishes
     ? running.flatMap(({ AllocatedResources }) => AllocatedResources?.Shared.Ports ?? [])
     : [];
-  const ClosedPorts = running
-    .flatMap(({ TaskStates }) => (publishes && TaskStates?.[Name]?.Events) || [])
-    .flatMap(({ Details, DriverMessage }) => (Details?.[closedPortDetail] ? DriverMessage : []));
+  const ClosedPorts = (publishes ? running : []).flatMap(({ TaskStates, CreateIndex }) =>
+    (TaskStates?.[Name]?.Events ?? []).flatMap(({ Details, DriverMessage: Text }) =>
+      Details?.[closedPortDetail] ? { Text, CreateIndex } : [],
+    ),
+  );
 
   const { status, reason, sinceMs = 0 } = statusAt(report, observed);
   const recent = report.crashes.filter(({ endMs }) => endMs > observed.nowMs);
@@ -124,7 +126,7 @@ function serviceView(report: ServiceReport, observed: Observations): ProjectServ
     ...(isScheduledGroup(group) && { Schedule: scheduleView(state, job, group) }),
     ScalingProblem: scalingProblem(job, Name, 2) ?? '',
     Addresses: [...new Set(ports.map(({ HostIP, Value }) => `${HostIP}:${Value}`))],
-    ...(ClosedPorts.length > 0 && { ClosedPorts: [...new Set(ClosedPorts)] }),
+    ...(ClosedPorts.length > 0 && { ClosedPorts }),
     Status: status,
     ...(reason !== undefined && { StatusReason: reason, StatusSince: Math.round(sinceMs) * 1e6 }),
     ...(Restarts > 0 && { Restarts }),

@@ -1,15 +1,18 @@
 // SPDX-License-Identifier: MPL-2.0
 // Up to Serai 0.6.0, dynamic ports were open to everyone, and published ports bypassed the host's firewall.
 
-import { openPortLabels, portsInUse, setOpenPorts } from '../operations/incoming.ts';
+import { hostPortLabels, isTerminal } from '#model';
+import { openPortLabels, setOpenPorts } from '../operations/incoming.ts';
 import type { Tx } from '../tx.ts';
 
-/** Keeps the ports that are in use open. Nodes close the others once the schema version is raised. */
+/** Keeps the ports of all jobs open, also of those that don't run now. Nodes close others once the schema version is raised. */
 export function keepPortsOpen(tx: Tx): void {
-  for (const alloc of [...tx.list('allocs')]) {
-    const { job, ports } = portsInUse(alloc);
-    const open = openPortLabels(tx, job);
-    const missing = ports.map(({ label }) => label).filter((label) => !open.includes(label));
-    if (missing.length > 0) setOpenPorts(tx, job, [...open, ...missing]);
+  // An allocation may still run an earlier version of its job.
+  const running = tx.list('allocs').flatMap((alloc) => (alloc.Job && !isTerminal(alloc) ? [alloc.Job] : []));
+  for (const job of new Set([...tx.jobs(), ...running])) {
+    const name = { Namespace: job.Namespace, JobID: job.ParentID || job.ID };
+    const open = openPortLabels(tx, name);
+    const missing = hostPortLabels(job).filter((label) => !open.includes(label));
+    if (missing.length > 0) setOpenPorts(tx, name, [...open, ...missing]);
   }
 }

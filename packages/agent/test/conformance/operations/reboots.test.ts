@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as api from '@serai/api';
 import { must, runToCompletion } from '#base';
-import { ingressNodeAttribute } from '#state';
+import { admitIngressNode, ingressNodeAttribute } from '#state';
 import { mockJob, mockSystemJob, mockTask, mockTaskGroup } from '#testing';
 import { cleanUpDeadServers } from '../../../src/server/cluster/dead-servers.ts';
 import { checkOwnAddress } from '../../../src/server/machines/own-address.ts';
@@ -177,6 +177,7 @@ test('a drained ingress is no spare, also if it is drained during the turn', asy
   const [, first, spare] = scene.agents;
   for (const { node } of [first, spare]) {
     Object.assign(node.node, { Attributes: { ...node.node.Attributes, [ingressNodeAttribute]: 'true' } });
+    await scene.call(api.Ingress_Configure, { Change: { AdmitNode: node.id } });
     await node.register();
   }
   const selection = { All: false, Machines: [first.node.id] };
@@ -200,6 +201,7 @@ test('an ingress that reports a problem is no spare', async (t) => {
   const [, first, spare] = agents;
   for (const { node } of [first, spare]) {
     Object.assign(node.node, { Attributes: { ...node.node.Attributes, [ingressNodeAttribute]: 'true' } });
+    await cluster.server.context.writes.write('admit', (tx) => admitIngressNode(tx, node.id));
     await node.register();
   }
   const warnings = async (Problem: string): Promise<string> => {

@@ -299,7 +299,9 @@ export async function release(
   if (returnsAtOnce) return (await detachFromProject(context, api, change)) || whenDone;
   if (isOperationOpen(change.operation)) session.step(`Releasing "${id}"`);
   const onSuccess = async (): Promise<void> => {
-    ui.output([`==> Released "${id}"`, ...(await composeAddresses(session, id))].join('\n    '));
+    ui.output(
+      [`==> Released "${id}"`, ...(await composeAddresses(session, id, change.operation))].join('\n    '),
+    );
   };
   return (await awaitProject(context, api, { ...change, onSuccess })) || whenDone;
 }

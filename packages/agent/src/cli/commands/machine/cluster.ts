@@ -67,7 +67,8 @@ export function clusterOf(context: CommandContext, client: ApiClient): Cluster {
     },
     joinToken: async (Role, { hasIngress: Ingress }) => {
       const body = { Role, Ingress, NodePool: '', NodeName: '', TTL: joinTokenTtlNs, Uses: 1 };
-      const { Token, Stub } = await inTime(client.value(routes.pki.createJoinToken, { body }));
+      const { Token, Stub, Warnings } = await inTime(client.value(routes.pki.createJoinToken, { body }));
+      for (const warning of Warnings ?? []) context.ui.warn(`==> WARNING: the join token: ${warning}`);
       return { token: new Secret(Token), region: Stub?.Region ?? 'global' };
     },
   };

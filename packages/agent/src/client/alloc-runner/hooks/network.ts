@@ -2,10 +2,10 @@
 // Sets up a group's shared network before its first task starts, and tears it down after the last one stops.
 
 import type { Node } from '@serai/api';
-import { AppError, unlessAborted } from '#base';
+import { AppError, shellQuote, unlessAborted } from '#base';
 import { openCommand } from '#host';
-import { closedPortDetail, hostPortsOf } from '#model';
-import type { AllocNetworks, GroupNetwork, NetworkRequest } from '#network';
+import { closedPortDetail, hostPortsOf, usesClusterNetwork } from '#model';
+import { type AllocNetworks, closedDynamicPorts, type GroupNetwork, type NetworkRequest } from '#network';
 import { BackendGuards, type IngressSettingsSource } from '../../networks/backend-guard.ts';
 import { hostNetworkUse, networkRequest } from '../../networks/group-network.ts';
 import type { IncomingFeed } from '../../networks/incoming-feed.ts';
@@ -48,7 +48,7 @@ export function networkHook({
         await networks?.firewall.admit(hostNetworkUse(input), { isRestored: context.restored });
       const networkStatus = request ? await setUpNetwork(networks, request, context) : null;
       await networks?.firewall.applyGuards();
-      if (networks && !context.restored) reportClosedPorts(networks, context);
+      if (networks && !context.restored) await reportClosedPorts(networks, context);
       return { networkStatus };
     },
     async update({ alloc, job, group }) {
@@ -77,12 +77,32 @@ async function setUpNetwork(
   return status;
 }
 
-/** Names each static port that the host's firewall closes, with the command that opens it. */
-function reportClosedPorts({ firewall }: AllocNetworks, { alloc, group, emit }: AllocHookContext): void {
-  const ports = hostPortsOf(alloc, group).flatMap(({ port, isDynamic }) => (isDynamic ? [] : port));
-  for (const { hostPort, protocol, by } of ports.length > 0 ? firewall.closedPorts(ports) : []) {
+/** Names each published port that is closed to the internet, with the command that opens it. */
+async function reportClosedPorts(
+  { firewall }: AllocNetworks,
+  { alloc, job, group, emit }: AllocHookContext,
+): Promise<void> {
+  const report = (port: number, text: string): void =>
+    emit(taskEvents.driver(text, { [closedPortDetail]: String(port) }));
+  const { fixed = [], dynamic = [] } = Object.groupBy(hostPortsOf(alloc, group), ({ isDynamic }) =>
+    isDynamic ? 'dynamic' : 'fixed',
+  );
+  for (const { hostPort, protocol, by } of fixed.length > 0
+    ? await firewall.closedPorts(fixed.map(({ port }) => port))
+    : []) {
     const command = openCommand(by, hostPort, protocol === 'udp' ? 'udp' : 'tcp');
-    const text = `${by.kind} on node ${alloc.NodeName} closes port ${hostPort}/${protocol} to the internet. To open it, run there: ${command}`;
-    emit(taskEvents.driver(text, { [closedPortDetail]: String(hostPort) }));
+    report(
+      hostPort,
+      `${by.kind} on node ${alloc.NodeName} closes port ${hostPort}/${protocol} to the internet. To open it, run there: ${command}`,
+    );
+  }
+  // In the other modes, a dynamic port is how tasks reach each other.
+  for (const { port, label } of usesClusterNetwork(group) ? dynamic : []) {
+    if (!closedDynamicPorts(firewall.guardFacts()).includes(port)) continue;
+    const command = `serai network open -namespace=${job.Namespace} ${shellQuote(job.ParentID || job.ID)} ${label}`;
+    report(
+      port,
+      `Port ${port} is dynamic, and so closed to the internet. An operator can open it: ${command}`,
+    );
   }
 }

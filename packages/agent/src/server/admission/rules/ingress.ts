@@ -15,6 +15,7 @@ import {
 } from '#ingress';
 import { isProjectJob, noIngressNodeWarning, notInEffect } from '#model';
 import { hasIngressService, ingressSettingsRow, type StateReader } from '#state';
+import { ingressNodeDenial } from '../../ingress/nodes.ts';
 import { ingressReviewScope } from '../ingress-previews.ts';
 import type { AdmissionInput, AdmissionRule } from '../rule.ts';
 
@@ -74,7 +75,7 @@ export function checkIngress(job: Job, cluster: Cluster): Record<'errors' | 'war
 
 function* findingsOf(job: Job, { state, keyring }: Cluster): Generator<Finding> {
   const settings = ingressSettingsRow(state).Settings;
-  const hasNodes = state.countByIndex('nodes', 'ingress', 'yes') > 0;
+  const hasNodes = state.byIndex('nodes', 'ingress', 'yes').some((node) => !ingressNodeDenial(state, node));
   // Without an ingress node, tags other than the ingress's own are for another proxy.
   const foreign = hasNodes ? 'suspect' : 'note';
   for (const text of ingressJobProblems(job, settings)) yield { text, kind: 'invalid' };

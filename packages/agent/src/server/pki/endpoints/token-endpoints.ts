@@ -12,7 +12,7 @@ import {
   maxJoinTokenTtlMs,
   rootPin,
 } from '#pki';
-import { createJoinTokenRow, deleteJoinToken, type JoinTokenRow } from '#state';
+import { apiAllowFrom, createJoinTokenRow, deleteJoinToken, type JoinTokenRow } from '#state';
 import { type Args, type Endpoint, endpoint, type Reply } from '../../core/endpoint.ts';
 import { queryMetaAt } from '../../core/query.ts';
 import type { PkiContext } from '../context.ts';
@@ -66,7 +66,9 @@ async function create(
   if (role === 'server' && args.NodePool !== '') {
     throw new AppError('invalid', 'a join token for servers cannot have a node pool');
   }
-  const Warnings = checkGrant(context, { ...args, Uses: uses });
+  const networks = apiAllowFrom(context.store.snapshot());
+  const limit = `It works only from ${networks.join(', ')}, because of "serai network limit-api"`;
+  const Warnings = [...checkGrant(context, { ...args, Uses: uses }), ...(networks.length > 0 ? [limit] : [])];
   const root = pki.servedRoot;
   if (!root) throw new AppError('unavailable', 'the CA of this cluster is not ready yet');
   const token = createJoinToken(role, rootPin(root.CertificatePEM), random);

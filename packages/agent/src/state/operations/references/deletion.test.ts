@@ -88,7 +88,6 @@ function populated(): Tx {
     put('notifyTargets', { Name: n, Namespaces: [n] });
     put('gitSources', { Name: n, Namespace: n, AccessorID: `git-${n}` });
     put('sentinelPolicies', { Name: n, Namespace: n });
-    put('openPorts', { Namespace: n, JobID: 'web', Labels: ['http'] });
   }
   put('schedulerConfig', { ExemptNamespaces: { x: 'confine-tenants', y: 'confine-tenants' } });
   put('ingressSettings', { Settings: { Reservations: { 'x.example.com': 'x', 'y.example.com': 'y' } } });

@@ -16,7 +16,6 @@ import { deleteKey } from '../consul/kv.ts';
 import { deleteDeployments } from '../deployment.ts';
 import { deleteEvals } from '../evaluation.ts';
 import { imageBlobsOf, imagesOf } from '../image.ts';
-import { setOpenPorts } from '../incoming.ts';
 import { ingressSettingsRow, updateIngressSettings } from '../ingress.ts';
 import { deleteJob } from '../job/job.ts';
 import { deleteIntention } from '../mesh/intention.ts';
@@ -289,15 +288,6 @@ const grants: readonly Reference[] = [
             updateIngressSettings(tx, { Settings: { ...Settings, Reservations } });
           },
         })),
-  },
-  {
-    what: 'open ports of job',
-    fate: 'kept',
-    isLink: true,
-    find: (state, name) =>
-      [...state.list('openPorts')]
-        .filter(({ Namespace }) => Namespace === name)
-        .map((row) => ({ label: row.JobID, remove: (tx) => setOpenPorts(tx, row, []) })),
   },
   {
     what: 'notification target',

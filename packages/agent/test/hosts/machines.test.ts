@@ -173,9 +173,16 @@ describe('machines over SSH', { skip: skipWithoutMachines() || withoutShipped },
     assert.match((await m1.shell('serai machine remove m1')).stderr, /would lose its access/);
     assert.match(await site.run(`${asBob} serai machine remove -ssh=m3 m1`, 1), /m3 is another machine/);
 
+    // The node may be reset before it has set its copy of the moved volume aside.
     await site.killAt('Resetting m1', 'SERAI_CONTEXT=$HOME/bob serai machine remove m1');
-    assert.match(await site.run(`${asBob} serai machine remove m1`), /Kept old copies.*m1 is removed/s);
-    assert.match(await site.run(`${asBob} serai machine remove -delete-data m1`), /Deleted old copies/);
+    assert.match(
+      await site.run(`${asBob} serai machine remove m1`),
+      /Kept (old copies|host volume).*m1 is removed/s,
+    );
+    assert.match(
+      await site.run(`${asBob} serai machine remove -delete-data m1`),
+      /Deleted (old copies|host volume)/,
+    );
 
     assert.equal(
       (
@@ -203,7 +210,7 @@ describe('machines over SSH', { skip: skipWithoutMachines() || withoutShipped },
     await m2.cutPower();
     const remove = `${asBob} serai machine remove -yes -sudo-password-file=password m2`;
     assert.match(await site.run(remove), /m2 is removed.*which is down.*keeps its keys/s);
-    assert.doesNotMatch(await site.run(`${asBob} serai server members`), /m2/);
+    assert.doesNotMatch(await site.run(`${asBob} serai machine list`), /m2/);
 
     await site.boot(m2, 2);
     await m2.until('systemctl is-active ssh || true', /^active/);

@@ -2,7 +2,7 @@
 // A machine is up to four records: a gossip member, an etcd member, a node, and the holder of a certificate.
 
 import { type Node, zeroTime } from '@serai/api';
-import type { StateReader } from '#state';
+import { findCertSubject, type StateReader } from '#state';
 import { nodeOfServer, serverIdOf } from '../nodes/node-server.ts';
 import type { MachineContext } from './context.ts';
 
@@ -14,6 +14,9 @@ export interface Machine {
   /** Undefined for a server without a client. The node itself may have been garbage collected. */
   readonly nodeId: string | undefined;
 }
+
+/** The reason with which a machine's removal revokes its certificates. */
+export const removalReason = 'machine removed';
 
 /** Returns the ID by which the API addresses a machine. */
 export const machineId = ({ nodeId, serverId }: Machine): string => nodeId ?? serverId ?? '';
@@ -43,7 +46,11 @@ export function listMachines({ store, servers, options }: MachineContext): Machi
   const nodes = [...state.nodes()];
   const serverNames = new Map<string, string>();
   for (const { Role, Holder, NodeName } of holders) if (Role === 'server') serverNames.set(Holder, NodeName);
-  for (const { id, name } of [...servers.left, ...servers.members])
+  // Gossip can remember a removed server as having left.
+  const left = servers.left.filter(
+    ({ id }) => findCertSubject(state, 'server', id)?.RevokedReason !== removalReason,
+  );
+  for (const { id, name } of [...left, ...servers.members])
     serverNames.set(id, name.slice(0, -`.${options.region}`.length));
   serverNames.set(options.serverId, options.name);
   const ofServers = [...serverNames].map(

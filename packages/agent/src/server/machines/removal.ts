@@ -25,7 +25,7 @@ import { purgeNodes } from '../nodes/node-status.ts';
 import { backupsOf, hasIntactSibling } from '../volumes/replicas/replica-set.ts';
 import { isPerNode, sourceOf } from '../volumes/sources.ts';
 import type { MachineContext } from './context.ts';
-import { listMachines, type Machine, machineId, matchingMachines } from './machine.ts';
+import { listMachines, type Machine, machineId, matchingMachines, removalReason } from './machine.ts';
 import { pingNodes, pingServer } from './probes.ts';
 
 /** Maximum number of machines that a name or prefix may match before they are checked for which ones have stopped. */
@@ -175,7 +175,7 @@ function deleteRecords(
   { serverId, nodeId }: Machine,
   { region, stamp }: { readonly region: string; readonly stamp: Stamp },
 ): void {
-  const why = { at: stamp.nowIso, reason: 'machine removed' };
+  const why = { at: stamp.nowIso, reason: removalReason };
   if (serverId !== undefined) {
     for (const name of tokensOf(tx, serverId)) deleteReferenced(tx, { kind: 'token', name });
     revokeCertSubject(tx, 'server', serverId, why);

@@ -126,12 +126,13 @@ async function askQuestions(laptop: Place, accessor: string): Promise<void> {
       'token.create grants management',
     ],
   );
-  assert.deepEqual(await search(laptop, "-kind=access -object='Operator of server *'", 'objectName'), [
-    'Operator of server m2',
-    'Operator of server m3',
-    'Operator of server m1',
+  assert.deepEqual(await search(laptop, "-kind=access -object='Machine *'", 'objectName'), [
+    'Machine m1',
+    'Machine m2',
+    'Machine m3',
+    'Machine m1',
   ]);
-  assert.deepEqual(await search(laptop, '-operation=token.bootstrap', 'outcome'), ['ok']);
+  assert.deepEqual(await search(laptop, '-operation=token.bootstrap', 'name', 'outcome'), ['Machine m1 ok']);
   assert.deepEqual(await search(laptop, '-operation=node.remove-machine -outcome=ok', 'objectName'), ['m1']);
   assert.ok((await search(laptop, '-kind=read -user=auditor', 'operation')).includes('audit.search'));
   const policy = await ok(laptop, `serai acl policy generate -token=${accessor}`);
@@ -148,6 +149,7 @@ test("the audit log answers an auditor's questions after a server was destroyed 
   try {
     await machines.form();
     const [m1, m2, m3] = machines.all;
+    await ok(m1, 'serai acl bootstrap');
     const client = await machines.another('c1', 11);
     const laptop = await machines.another('laptop', 12);
     await machines.join(client, m1, 'client');

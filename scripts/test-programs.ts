@@ -52,6 +52,7 @@ const programs: Readonly<Record<string, string>> = {
   '/usr/sbin/haproxy': 'haproxy',
   '/usr/bin/gunicorn': 'gunicorn',
   pg_ctlcluster: 'postgresql',
+  '/usr/share/postgresql/*/extension/pg_cron.control': 'postgresql-*-cron',
   '/usr/sbin/mariadbd': 'mariadb-server-core',
   'mariadb-dump': 'mariadb-client',
   aiosmtpd: 'python3-aiosmtpd',
@@ -98,8 +99,11 @@ const peers: Readonly<Record<string, string>> = {
   'docker-buildx': 'docker-buildx=0.34.1',
   'oauth2-proxy': 'oauth2-proxy=7.15.1',
   actionlint: 'actionlint=1.7.12',
-  // The nightly suite also needs the secrets engines of a current Vault, which it runs as a black box.
-  ...(process.env['SERAI_TEST_FULL'] === '1' && { 'current/vault': 'vault=2.0.1' }),
+  // The nightly suite also needs the secrets engines of a current Vault, which it runs as a black box, and MySQL.
+  ...(process.env['SERAI_TEST_FULL'] === '1' && {
+    'current/vault': 'vault=2.0.1',
+    mysqld: 'mysql-server=9.6.0 mysql-client=9.6.0',
+  }),
 };
 
 /** Timeout of one apt-get command, in milliseconds. Generous: an interrupted dpkg blocks every later installation. */
@@ -140,7 +144,7 @@ async function installPeers(directory: string): Promise<void> {
   for (const [name, version] of missing) {
     console.log(`\n# installing ${version}`);
     const channel = ['--override-channels', '-c', 'conda-forge'];
-    const to = ['create', '-y', '-q', '-p', join(directory, name), ...channel, version];
+    const to = ['create', '-y', '-q', '-p', join(directory, name), ...channel, ...version.split(' ')];
     const { status } = spawnSync('micromamba', to, { stdio: 'ignore', timeout: 300_000 });
     if (status !== 0) console.log(`not installed: ${version}; the tests that need it are skipped`);
   }

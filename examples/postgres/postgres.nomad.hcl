@@ -115,9 +115,6 @@ job "postgres" {
       backup {
         dump_command    = ["pg_dumpall"]
         restore_command = ["load-dump"]
-
-        # A member can't start without a network. Rehearse with "serai restore -trial" instead.
-        skip_rehearsal = true
       }
 
       resources {

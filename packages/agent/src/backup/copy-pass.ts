@@ -59,6 +59,16 @@ async function sendPass(run: VolumeRun, isLast: boolean, onOutput: Output): Prom
   await packListed(run, { list: join(run.cwd, 'send'), isLive: !isLast }, onOutput);
 }
 
+/** Returns the bytes that a volume's files take on their disk. Files that vanish meanwhile don't count. */
+export async function measureVolume(run: VolumeRun): Promise<number> {
+  let bytes = 0;
+  const onLine = (line: string): void => {
+    bytes = Number.parseInt(line, 10) || 0;
+  };
+  await runCommand({ ...onVolume(run, 'read', ['du', '-s', '-B1', volumeName]), onLine }, run.clock);
+  return bytes;
+}
+
 /** Sends the files of a volume that is in use, or none if their changes could not be found afterward. */
 export async function sendAhead(run: VolumeRun, onOutput: Output): Promise<ChangeMark | undefined> {
   const mark = await markChanges(run);

@@ -10,6 +10,7 @@ const codes = {
   'target-denied': 'unavailable',
   'target-unreachable': 'unavailable',
   'disk-full': 'unavailable',
+  'dump-failed': 'unavailable',
   'dump-stalled': 'timeout',
   'load-stalled': 'timeout',
   'copy-stalled': 'timeout',

@@ -4,7 +4,7 @@
 
 export { type ChangeMark, exposeChanges, isUnchanged, markSettled } from './change-mark.ts';
 export type { VolumeRun } from './command.ts';
-export { receivePass, sendAhead, sendRest } from './copy-pass.ts';
+export { measureVolume, receivePass, sendAhead, sendRest } from './copy-pass.ts';
 export { backupError, backupFaultOf } from './faults.ts';
 export { Freezer } from './freezer.ts';
 export {

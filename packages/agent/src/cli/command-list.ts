@@ -84,6 +84,7 @@ export const commandList: Readonly<Record<string, Group | string | readonly [str
   'backup dismiss': 'Let the kept data of a volume expire',
   'backup list': ['List the backups', () => import('./commands/backup/list.ts')],
   'backup run': 'Make a backup now',
+  'backup seed': ["Copy a project's data from its backups into another", () => import('./commands/backup/seed.ts')],
   'backup setup': 'Set the backup target, schedule and retention',
   'backup verify': 'Read the backups back from the target',
   ca: group("Manage the cluster's certificate authority", () => import('./commands/ca.ts')),

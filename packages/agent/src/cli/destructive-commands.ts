@@ -30,6 +30,7 @@ export const destructiveCommands: Readonly<Record<string, Loss | 'computed'>> = 
   'acl token rotate': 'computed',
   apply: 'computed',
   'backup dismiss': 'computed',
+  'backup seed': 'computed',
   'backup setup': 'computed',
   'ca rotate': wide('locks out the machines and CLIs that still have a certificate of the old root', 'force'),
   'cert revoke': named('revokes the certificate for good'),

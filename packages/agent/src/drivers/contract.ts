@@ -365,8 +365,17 @@ export interface ScratchTask {
   }>;
 }
 
+/** The image of a running task, with its own settings. */
+export interface ScratchImage {
+  readonly id: string;
+  readonly entrypoint: readonly string[];
+  readonly env: readonly string[];
+}
+
 /** Runs the copies of tasks in which restores are rehearsed. A node has one at a time. */
 export interface ScratchTasks {
+  /** Returns the image that a task's copy would have. */
+  imageOf(taskId: string): Promise<ScratchImage>;
   start(task: Pick<TaskStart, 'id' | 'paths'>, request: ScratchRequest): Promise<ScratchTask>;
   /** Kills and removes the copy, also that of an earlier agent. */
   remove(): Promise<void>;

@@ -18,11 +18,11 @@ export type PushedImageRequest = StartContext & {
 export interface PushedImages {
   /**
    * Downloads what the node lacks of an image, and passes the complete, untagged archive to `load`. If the node had the
-   * bottom layers for this namespace already, `partial` is the same archive without their files.
+   * bottom layers for this namespace already, `partial` is the same archive without their files. `bytes` is the size of the rest.
    */
   withArchive<T>(
     request: PushedImageRequest,
-    load: (archive: AsyncIterable<Buffer>, partial?: AsyncIterable<Buffer>) => Promise<T>,
+    load: (archive: AsyncIterable<Buffer>, partial?: AsyncIterable<Buffer>, bytes?: number) => Promise<T>,
   ): Promise<T>;
 }
 

@@ -7,9 +7,10 @@ export * from './alloc.ts';
 export * from './availability.ts';
 export {
   backupRecipes,
+  imageRecipe,
   initializingExitCode,
   recipeCommands,
-  recipeProbe,
+  recipeScript,
   withoutRecipeCommands,
 } from './backup-recipes.ts';
 export * from './bexpr/filter.ts';

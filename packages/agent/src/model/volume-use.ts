@@ -1,7 +1,15 @@
 // SPDX-License-Identifier: MPL-2.0
 // Which of a node's volumes a task group uses, and how its tasks want them backed up.
 
-import { type Allocation, type Job, second, type Task, type TaskBackup, type TaskGroup } from '@serai/api';
+import {
+  type Allocation,
+  type Job,
+  second,
+  type Task,
+  type TaskBackup,
+  type TaskGroup,
+  type VolumeDatabase,
+} from '@serai/api';
 import { allocIndex, findTaskGroup } from './alloc.ts';
 import { records } from './drivers/request-values.ts';
 
@@ -124,6 +132,14 @@ export function backupBlockOf({ task, label, readOnly }: VolumeUse): TaskBackup 
   if (own) return own;
   return block && (block.Volume === '' || block.Volume === label) ? block : undefined;
 }
+
+/** Whether a use is that of the task that runs the database which a backup has found on the volume. */
+export const runsDatabase = ({ task, readOnly }: VolumeUse, database?: VolumeDatabase | null): boolean =>
+  !readOnly && task.Name === database?.Task;
+
+/** Whether a task can load a dump into a volume, with its `backup` block or with the recipe of the volume's database. */
+export const canLoadDump = (use: VolumeUse, volume: { readonly Database?: VolumeDatabase | null }): boolean =>
+  backupBlockOf(use)?.Mode === 'dump' || runsDatabase(use, volume.Database);
 
 /** Returns how a volume is backed up, given its uses. A task without a `backup` block follows those with one. */
 export function backupPolicyOf(

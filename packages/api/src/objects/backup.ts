@@ -30,7 +30,7 @@ export const BackupSetup = struct('BackupSetup', {
   RecoveryKey: str,
   /** 0 turns scheduled backups off. */
   Interval: ptr(duration),
-  /** The time between rehearsals of each volume's restore. 0 turns them off. */
+  /** The time between rehearsals of each volume's restore, at first a week. 0 turns them off. */
   RehearsalInterval: opt(ptr(duration)),
   KeepLast: ptr(int),
   KeepDaily: ptr(int),
@@ -134,6 +134,8 @@ export const BackupSource = struct('BackupSource', {
   RehearsalError: opt(str),
   /** Why the last rehearsal could not be carried out. */
   RehearsalObstacle: opt(str),
+  /** Why its database is backed up as files, although its image has a recipe. */
+  RecipeObstacle: opt(str),
   /** Grows each time that a restore or move takes the volume from its writers. */
   Generation: opt(int),
   /** The time between its backups, if it has its own. */
@@ -243,6 +245,15 @@ export const VolumeRestore = struct('VolumeRestore', {
 
 /** A request to restore a backup or kept copy as a new host volume. */
 export const VolumeClone = struct('VolumeClone', { VolumeID: str, Node: str, Backup: str, As: str });
+
+/** A request to give a job of the request's namespace the data in another job's newest backups. */
+export const JobSeed = struct('JobSeed', {
+  JobID: str,
+  FromJobID: str,
+  /** Defaults to the request's namespace. */
+  FromNamespace: str,
+});
+export interface JobSeed extends Static<typeof JobSeed> {}
 
 /** A request for a file or directory of a volume's backup. */
 export const BackupDownload = struct('BackupDownload', {

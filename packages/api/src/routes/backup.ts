@@ -8,6 +8,7 @@ import {
   BackupSettings,
   BackupSetup,
   ClusterRestore,
+  JobSeed,
   VolumeClone,
   VolumeDismissal,
   VolumeDrain,
@@ -27,9 +28,11 @@ import {
   Backup_RestoreVolume,
   Backup_Resume,
   Backup_Run,
+  Backup_Seed,
   Backup_Setup,
   Backup_Verify,
 } from '../rpc/backup.ts';
+import { list } from '../schema.ts';
 import { route, routeGroup } from './declare.ts';
 import { forward, found } from './forward.ts';
 import { body, byteResponse, json, policyBodyBytes } from './route.ts';
@@ -97,6 +100,14 @@ export const backupRoutes = routeGroup('backup', {
     response: json(BackupOperation),
     args: ({ body }) => ({ Clone: body }),
     result: (reply) => reply.Operation,
+  }),
+  seed: forward({
+    by: Backup_Seed,
+    path: '/v1/backup/seed',
+    request: body(JobSeed),
+    response: json(list(BackupOperation)),
+    args: ({ body }) => ({ Seed: body }),
+    result: (reply) => reply.Operations,
   }),
   download: route({
     by: Backup_Download,

@@ -9,6 +9,7 @@ import {
   BackupSetup,
   BackupTargetSpec,
   ClusterRestore,
+  JobSeed,
   VolumeClone,
   VolumeDrain,
   VolumeMove,
@@ -98,6 +99,12 @@ export const Backup_Clone = method('Backup.Clone', toReplace, {
   reply: started,
 });
 
+/** RPC that starts a restore of each volume of a job from another job's backups. It also needs what `Backup.Clone` does there. */
+export const Backup_Seed = method('Backup.Seed', toReplace, {
+  request: struct('JobSeedRequest', { Seed: JobSeed, ...writeRequest }),
+  reply: struct('JobSeedResponse', { Operations: list(BackupOperation), ...writeMeta }),
+});
+
 /** Streams a file or directory of a backup as a tar archive, which has its end marker only if it is complete. */
 export const Backup_Download = streamMethod('Backup.Download', atLeader({ ...toReplace, rate: 'stream' }), {
   request: struct('BackupDownloadRequest', { VolumeID: str, Backup: str, Path: str, ...writeRequest }),
@@ -130,6 +137,10 @@ export const Backup_Resume = method('Backup.Resume', manages, {
   reply: startedOperation,
 });
 
+/** The database on a volume: the recipe that suits it, and the task that runs it. */
+export const VolumeDatabase = struct('VolumeDatabase', { Recipe: str, Task: str });
+export interface VolumeDatabase extends Static<typeof VolumeDatabase> {}
+
 /** A volume in a leader's order to a node, with its repository if the order needs that. */
 export const OrderedVolume = struct('OrderedVolume', {
   ID: str,
@@ -139,6 +150,8 @@ export const OrderedVolume = struct('OrderedVolume', {
   Repository: str,
   /** Opens this repository only. */
   Password: str,
+  /** The recipe to use for a task that has no dump in its `backup` block. */
+  Database: opt(ptr(VolumeDatabase)),
 });
 export interface OrderedVolume extends Static<typeof OrderedVolume> {}
 
@@ -166,7 +179,8 @@ export const BackupOrder = struct('BackupOrder', {
   NodeID: str,
   /**
    * `backup`. `load`: stage a dump, and pass it to its task on `commit`. `retire`: set aside a copy that was superseded.
-   * `discard`: delete a kept copy. `rehearse`: restore into a scratch directory. Or one of the actions on a stage.
+   * `discard`: delete a kept copy. `rehearse`: restore into a scratch directory. `try-recipe`: rehearse with a new dump
+   * that is not stored. `measure`: return the size of what `copy` would send. Or one of the actions on a stage.
    */
   Action: str,
   Volumes: list(OrderedVolume),
@@ -177,6 +191,10 @@ export const BackupOrder = struct('BackupOrder', {
   Backup: str,
   /** The size of the snapshot to rehearse or stage, or for `status` of the data that is about to be staged. */
   Bytes: opt(int),
+  /** Whether `status` must fail if `Bytes`, which were measured, do not fit. */
+  MustFit: opt(bool),
+  /** Whether `load` gets another database's dump, so that the accounts keep their present passwords. */
+  KeepsPasswords: opt(bool),
   /** Whether `load` must fail if the running database is on another volume. */
   ProtectsOthers: opt(bool),
   /** The kept copy to read, create or delete. */
@@ -219,6 +237,10 @@ export const BackupOrderResult = struct('BackupOrderResult', {
   TookCopy: opt(bool),
   /** Why the dump that was just stored may not be restored, or why the `Bytes` of a `status` may not fit. */
   Problem: opt(str),
+  /** The database that a backup or `try-recipe` has found on the volume. */
+  Database: opt(ptr(VolumeDatabase)),
+  /** A digest of what a database's restore depends on, such as its image and its commands. */
+  Basis: opt(str),
   /** What a rehearsal has checked, and what it has left out. */
   Notes: opt(list(str)),
 });

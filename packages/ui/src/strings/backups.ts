@@ -41,6 +41,7 @@ export const backupStrings = {
   took: (duration: string, isRehearsal: boolean): string =>
     `in ${duration}${isRehearsal ? ' (rehearsal)' : ''}`,
   notRehearsed: (why: string): string => `Not rehearsed: ${why}`,
+  recipeUnused: (why: string): string => `The recipe of its image is not used: ${why}`,
   run: 'Back up now',
   verify: 'Verify',
   started: { run: 'The backup has started', verify: 'The verification has started' },

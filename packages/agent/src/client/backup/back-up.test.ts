@@ -58,6 +58,7 @@ class Writer {
     this.saved = output;
     return `see ${name}.txt`;
   }
+  async inspectImage(): Promise<undefined> {}
   startScratch(): never {
     assert.fail('a backup starts no copy');
   }

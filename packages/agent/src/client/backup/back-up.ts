@@ -6,7 +6,7 @@ import { backupFaultOf, hasResticFault, incompleteTag, type Restic, type ResticG
 import { AppError, must, retry, unlessAborted } from '#base';
 import { seedRecordPath } from '#volumes';
 import type { Changes } from './change-tracker.ts';
-import { isEarlyDump, withDump } from './dump.ts';
+import { isEarlyDump, withDumpAndFacts } from './dump.ts';
 import { awaitRecovery, type PauseDependencies, whilePaused, writersOf } from './pause.ts';
 import { type RunningOrder, repositoryOf } from './session.ts';
 
@@ -78,7 +78,7 @@ class VolumeBackup {
     // Without a running writer, the files are consistent as they are.
     if (order.Mode === 'dump' && running.length > 0) {
       for (const volume of volumes)
-        await withDump(running, { signal, clock: this.#deps.clock }, (dump) =>
+        await withDumpAndFacts(running, { signal, clock: this.#deps.clock }, (dump) =>
           this.#takeSnapshot({ volume }, { dump, text: 'dumping', signal }),
         );
       return this.#results('dump', 0);

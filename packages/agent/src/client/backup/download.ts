@@ -6,6 +6,7 @@ import { dirname } from 'node:path';
 import type { Restic } from '#backup';
 import { AppError } from '#base';
 import { deleteSeedRecord, packSeedRecord, seedRecordPath } from '#volumes';
+import { requireSpace } from './free-space.ts';
 import { repositoryOf, type Session } from './session.ts';
 
 /** Restores the files of the requested backup into a directory. */
@@ -21,6 +22,7 @@ export async function downloadFiles(restic: Restic, session: Session, directory:
 /** Writes the dump in the requested backup to a new file. @throws AppError `not-found` if it is empty */
 export async function downloadDump(restic: Restic, session: Session, file: string): Promise<void> {
   const { order, volume, signal, step } = session;
+  await requireSpace(dirname(file), order.Bytes ?? 0);
   const report = step('downloading');
   await using handle = await open(file, 'ax', 0o600);
   let bytes = 0;

@@ -7,6 +7,8 @@ import { AppError, type Clock, unlessAborted } from '#base';
 import type { ExecSession } from '#drivers';
 import { initializingExitCode, recipeCommands } from '#model';
 import { taskEvents } from '../task/task-events.ts';
+import { factsComment } from './dump-facts.ts';
+import { askDatabase, type CommandRun, probeDatabase } from './recipe-scripts.ts';
 import type { VolumeTask } from './volume-tasks.ts';
 
 /** Number of characters that are kept of the end of a command's standard error. */
@@ -18,6 +20,8 @@ const loadRetryMs = 120_000;
 /** Timeout in milliseconds for the init scripts of a recipe's database. After it, the restore fails. */
 const initScriptsTimeoutMs = 7_200_000;
 const retryPauseMs = 2_000;
+/** The exit code of psql after a statement has failed. */
+const scriptErrorCode = 3;
 /** Milliseconds after its start during which a database may not accept a dump yet. */
 const startUpMs = 20_000;
 /** Default timeout in milliseconds for a recipe's dump to print more. After it, the backup fails. */
@@ -29,7 +33,7 @@ const ownCommandTimeoutMs = 86_400_000;
 
 type CommandKey = 'dump_command' | 'restore_command';
 
-const ofDump = { context: { command: 'dump_command' } };
+const ofDump = { context: { command: 'dump_command', backupFault: 'dump-failed' } };
 
 /** A task that may have dump commands, or a rehearsal's copy of it. */
 export interface DumpTask extends Pick<VolumeTask, 'block'> {
@@ -37,11 +41,6 @@ export interface DumpTask extends Pick<VolumeTask, 'block'> {
     VolumeTask['task'],
     'name' | 'state' | 'isRunning' | 'exec' | 'addEvent' | 'saveOutput'
   >;
-}
-
-interface CommandRun {
-  readonly clock: Clock;
-  readonly signal: AbortSignal;
 }
 
 /** Returns a function that waits for the next step of a command, and throws if that takes too long. */
@@ -75,13 +74,17 @@ export const dumpingTask = <T extends DumpTask>(tasks: readonly T[]): T | undefi
 /** Calls `use` with a command's session and a function that throws unless the command succeeds. */
 async function withSession<T>(
   { task, block }: DumpTask,
-  { key, signal }: { readonly key: CommandKey; readonly signal: AbortSignal },
+  {
+    key,
+    signal,
+    args = [],
+  }: { readonly key: CommandKey; readonly signal: AbortSignal; readonly args?: readonly string[] },
   use: (session: ExecSession, requireSuccess: () => Promise<void>) => Promise<T>,
 ): Promise<T> {
   // The job has its recipe's commands as they were when it was submitted, without later fixes.
   const commands = block && (recipeCommands(block) ?? block);
   const command = (key === 'dump_command' ? commands?.DumpCommand : commands?.RestoreCommand) ?? [];
-  const session = await task.exec({ command, interpolates: true });
+  const session = await task.exec({ command: [...command, ...args], interpolates: true });
 
   let errors = '';
   session.stderr.on('data', (data: Buffer) => {
@@ -96,7 +99,12 @@ async function withSession<T>(
     throw new AppError(
       'unavailable',
       `the ${key} of task ${task.name} exited with code ${exitCode}: ${where}`,
-      { context: { command: key, isInitializing: commands !== block && exitCode === initializingExitCode } },
+      {
+        context: {
+          ...(key === 'dump_command' ? ofDump.context : { command: key }),
+          recipeExitCode: commands !== block && exitCode,
+        },
+      },
     );
   };
 
@@ -138,6 +146,25 @@ export async function withDump<T>(
   });
 }
 
+/** Like `withDump`, but a recipe's dump ends with the facts that its database has stated before and after it. */
+export async function withDumpAndFacts<T>(
+  tasks: readonly DumpTask[],
+  run: CommandRun,
+  store: (dump: AsyncIterable<Uint8Array>) => Promise<T>,
+): Promise<T> {
+  const of = dumpingTask(tasks);
+  // A dump without facts is better than none.
+  const readFacts = async (): Promise<string> =>
+    of ? await askDatabase(of, ['facts'], run).catch(() => '') : '';
+  const before = await readFacts();
+  run.signal.throwIfAborted();
+  async function* withFacts(dump: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+    yield* dump;
+    if (before !== '') yield factsComment(before, await readFacts());
+  }
+  return await withDump(tasks, run, (dump) => store(withFacts(dump)));
+}
+
 /** Whether an error is that of a dump whose database may not have been ready for it yet. */
 export function isEarlyDump(error: unknown, tasks: readonly DumpTask[], beganMs: number): boolean {
   if (AppError.from(error).context['command'] !== 'dump_command') return false;
@@ -150,10 +177,10 @@ export function isEarlyDump(error: unknown, tasks: readonly DumpTask[], beganMs:
 }
 
 /** What loading a dump needs. */
-interface DumpLoad {
-  readonly tasks: () => readonly DumpTask[];
+interface DumpLoad<Task = DumpTask> {
+  readonly tasks: () => readonly Task[];
   /** Reads the dump from its beginning. */
-  readonly read: () => AsyncIterable<Uint8Array>;
+  readonly read: () => AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
   readonly clock: Clock;
   readonly signal: AbortSignal;
   /** Begins a step, and returns the function that reports its progress. */
@@ -179,13 +206,19 @@ export async function loadDump(load: DumpLoad): Promise<void> {
       if (!isUp && found.block && recipeCommands(found.block)) await probe();
       const report = step('loading');
       const onProgress = (doneBytes: number): void => report(doneBytes, load.sizeBytes);
-      return await loadInto(found, load.read, { signal, clock, onProgress });
+      const run = { signal, clock, onProgress };
+      return await loadInto(found, load.read, run).catch((error: unknown) => {
+        if (AppError.from(error).context['recipeExitCode'] !== scriptErrorCode) throw error;
+        isUp = true;
+        return loadInto(found, load.read, { ...run, args: ['fallback'] });
+      });
     } catch (error) {
       signal.throwIfAborted();
       const { message, context } = AppError.from(error);
       if (context['command'] === undefined) throw error;
       const isInitializing =
-        context['isInitializing'] && clock.monotonicMs() - beganMs < initScriptsTimeoutMs;
+        context['recipeExitCode'] === initializingExitCode &&
+        clock.monotonicMs() - beganMs < initScriptsTimeoutMs;
       if (isInitializing) firstTryMs = undefined;
       else if (isUp || clock.monotonicMs() - firstTryMs > loadRetryMs) {
         found.task.addEvent(taskEvents.hookMessage(`The dump was not loaded: ${message}`));
@@ -200,6 +233,17 @@ export async function loadDump(load: DumpLoad): Promise<void> {
       () => false,
     );
   }
+}
+
+/** Restarts a database that may have background workers, which end when a dump drops their database. */
+export async function restartWorkers(load: DumpLoad<VolumeTask>): Promise<void> {
+  const of = dumpingTask(load.tasks());
+  if (!of || !(await probeDatabase(of, load)).includes('preloads')) return;
+  const { StartedAt } = of.task.state;
+  of.task.restart('Restarting for the background workers of the restored database');
+  const tasks = (): DumpTask[] =>
+    load.tasks().filter(({ task }) => task !== of.task || task.state.StartedAt !== StartedAt);
+  await loadDump({ ...load, tasks, read: () => [], sizeBytes: 0 });
 }
 
 async function untilTaskRuns({ tasks, clock, signal, step }: DumpLoad): Promise<DumpTask> {
@@ -221,11 +265,16 @@ async function untilTaskRuns({ tasks, clock, signal, step }: DumpLoad): Promise<
 /** Runs a task's `restore_command` with the given input. @throws AppError if it fails or stalls */
 async function loadInto(
   of: DumpTask,
-  read: () => AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
-  { signal, clock, onProgress }: CommandRun & { readonly onProgress?: (doneBytes: number) => void },
+  read: DumpLoad['read'],
+  {
+    signal,
+    clock,
+    onProgress,
+    args = [],
+  }: CommandRun & { readonly onProgress?: (doneBytes: number) => void; readonly args?: readonly string[] },
 ): Promise<void> {
   const guarded = stallGuard(of, 'restore_command', { signal, clock });
-  await withSession(of, { key: 'restore_command', signal }, async (session, requireSuccess) => {
+  await withSession(of, { key: 'restore_command', signal, args }, async (session, requireSuccess) => {
     session.stdout.resume();
     const exited = new AbortController();
     void session.wait().then(() => exited.abort());

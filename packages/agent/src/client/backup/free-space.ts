@@ -12,10 +12,10 @@ const watchMs = 100;
 /** The types of Btrfs, ZFS and bcachefs, on which data can take less space than its size. */
 const compressingFileSystems = [0x9123683e, 0x2fc12fc1, 0xca451a4e];
 
-const diskFull = (): Error =>
+const diskFull = (sizes = ''): Error =>
   backupError(
     'disk-full',
-    'the data does not fit on the disk of its host_volumes_dir: free space there, or choose another node',
+    `the data does not fit on the disk of its host_volumes_dir${sizes}: free space there, or choose another node`,
   );
 
 interface SpaceDependencies {
@@ -60,18 +60,31 @@ export async function unlessDiskFills<T>(
   return await work();
 }
 
+/** Whether `bytes` can fit into a directory. */
+async function mayFit(directory: string, bytes: number): Promise<boolean> {
+  const disk = await fileSystemUsage(directory);
+  const usableBytes = disk[usableSpace(disk)] - minFreeBytes(disk);
+  return bytes <= usableBytes || compressingFileSystems.includes((await statfs(directory)).type);
+}
+
+/** Refuses data of a known size that can't fit into a directory, before any of it is written. */
+export async function requireSpace(directory: string, bytes: number): Promise<void> {
+  if (await mayFit(directory, bytes)) return;
+  const { available } = await fileSystemUsage(directory);
+  throw diskFull(` (${sizeText(bytes)}, with ${sizeText(available)} free)`);
+}
+
 /** Refuses a backup that can't fit into a directory. restic allocates a whole file at once, faster than any watch. */
 export async function requireSpaceForBackup(
   { order, volume, signal }: Session,
   restic: Restic,
   directory: string,
 ): Promise<void> {
-  const disk = await fileSystemUsage(directory);
-  const usableBytes = disk[usableSpace(disk)] - minFreeBytes(disk);
-  if ((order.Bytes ?? 0) <= usableBytes || compressingFileSystems.includes((await statfs(directory)).type))
-    return;
-  if ((await restic.distinctBytes(repositoryOf(order, volume), order.Backup, signal)) > usableBytes)
-    throw diskFull();
+  if (await mayFit(directory, order.Bytes ?? 0)) return;
+  await requireSpace(
+    directory,
+    await restic.distinctBytes(repositoryOf(order, volume), order.Backup, signal),
+  );
 }
 
 /** Returns why `bytes` may not fit on the staging disk, or ''. Sparse files and compression can make them fit. */

@@ -3,7 +3,7 @@
 
 import { once } from 'node:events';
 import { createReadStream } from 'node:fs';
-import { mkdir, stat } from 'node:fs/promises';
+import { appendFile, mkdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type BackupOrder, BackupOrderResult, make, type OrderedVolume } from '@serai/api';
 import { Freezer, Restic, type VolumeRun, VolumeStore } from '#backup';
@@ -15,9 +15,11 @@ import { hostVolumesDirectory } from '../volumes/open.ts';
 import type { VolumeGate } from '../volumes/volume-gate.ts';
 import { backUpVolumes, type LocatedVolume } from './back-up.ts';
 import { ChangeTracker } from './change-tracker.ts';
+import { describeDatabase, findDatabase } from './database.ts';
 import { downloadDump } from './download.ts';
-import { loadDump } from './dump.ts';
+import { loadDump, restartWorkers } from './dump.ts';
 import { unlessDiskFills } from './free-space.ts';
+import { keptPasswords } from './kept-passwords.ts';
 import { NodeVolumes } from './node-volumes.ts';
 import { awaitRecovery } from './pause.ts';
 import { recipeProblems } from './recipe-problems.ts';
@@ -104,8 +106,12 @@ export class NodeBackups {
   }
 
   async #carryOut(session: Session): Promise<BackupOrderResult[]> {
-    if (session.order.Action === 'backup')
-      return await this.#withRecipeProblem(session, await this.#backUp(session));
+    if (session.order.Action === 'backup') {
+      const results: BackupOrderResult[] = [];
+      for (const result of await this.#backUp(session))
+        results.push(await this.#withDatabase(session, result));
+      return results;
+    }
     const fields = await this.#runOnVolume(session);
     return [make(BackupOrderResult, { VolumeID: session.volume.ID, ...fields })];
   }
@@ -116,6 +122,10 @@ export class NodeBackups {
     switch (order.Action) {
       case 'rehearse':
         return { Notes: await this.#rehearse(session) };
+      case 'try-recipe':
+        return await this.#tryRecipe(session);
+      case 'measure':
+        return await this.#stages.measure(session, await this.#sourcePath(session));
       case 'copy':
         await this.#stages.copy(session, await this.#sourcePath(session));
         return {};
@@ -169,11 +179,34 @@ export class NodeBackups {
     return await this.#rehearsals.run(session, original);
   }
 
-  /** Adds to a dump's results why its recipe may not restore it. The dump still counts, since a person can load it. */
-  async #withRecipeProblem(session: Session, results: BackupOrderResult[]): Promise<BackupOrderResult[]> {
-    if (results[0]?.Mode !== 'dump') return results;
-    const { misplaced, unsupported } = await this.#recipeProblems(session);
-    return results.map((result) => ({ ...result, Problem: misplaced ?? unsupported ?? '' }));
+  /** Rehearses the recipe of a volume's image with a new dump. It returns no database if the volume has none. */
+  async #tryRecipe(session: Session): Promise<Partial<BackupOrderResult>> {
+    const { volume, signal } = session;
+    const search = { volume, signal, clock: this.#deps.clock };
+    await awaitRecovery({ volumes: [volume], signal }, this.#deps);
+    const found = await findDatabase(this.#tasksOf(volume), search);
+    if (!found) return {};
+    const original = { path: await this.#sourcePath(session), tasks: () => [found] };
+    const Notes = await this.#rehearsals.run(session, original);
+    return { Notes, ...(await describeDatabase(found, { ...search, isDump: true })) };
+  }
+
+  /** Adds the volume's database to a result, and why its dump may not be restored. That still counts: a person can load it. */
+  async #withDatabase(session: Session, result: BackupOrderResult): Promise<BackupOrderResult> {
+    const volume = session.order.Volumes?.find(({ ID }) => ID === result.VolumeID) ?? session.volume;
+    const search = {
+      volume,
+      signal: session.signal,
+      clock: this.#deps.clock,
+      isDump: result.Mode === 'dump',
+    };
+    const found = await findDatabase(this.#tasksOf(volume), search);
+    const { misplaced, unsupported } = search.isDump ? await this.#recipeProblems(session) : {};
+    return {
+      ...result,
+      ...(found && (await describeDatabase(found, search))),
+      Problem: misplaced ?? unsupported ?? '',
+    };
   }
 
   #recipeProblems({ volume, signal }: Session): ReturnType<typeof recipeProblems> {
@@ -195,8 +228,10 @@ export class NodeBackups {
 
   /** Downloads a dump, waits until the leader has emptied the volume, and has the volume's task load the dump. */
   async #load(session: Session): Promise<void> {
-    const { volume, signal, step } = session;
-    const misplaced = session.order.ProtectsOthers && (await this.#recipeProblems(session)).misplaced;
+    const { order, volume, signal, step } = session;
+    const { clock } = this.#deps;
+    const tasks = (): VolumeTask[] => this.#tasksOf(volume);
+    const misplaced = order.ProtectsOthers && (await this.#recipeProblems(session)).misplaced;
     if (misplaced)
       throw new AppError(
         'invalid',
@@ -206,18 +241,17 @@ export class NodeBackups {
     await this.#store.withStaged(async (staged) => {
       const file = join(staged, 'dump');
       await this.#unlessDiskFills(session, () => downloadDump(this.#restic, session, file));
+      if (order.KeepsPasswords) {
+        const stage = this.#store.stageDirectory(order.StageID);
+        await appendFile(file, await keptPasswords(tasks(), stage, { clock, signal }));
+      }
       step('waiting for the volume');
       await awaitCommit(session);
 
-      const { size } = await stat(file);
-      await loadDump({
-        tasks: () => this.#tasksOf(volume),
-        read: () => createReadStream(file, { signal }),
-        clock: this.#deps.clock,
-        signal,
-        step,
-        sizeBytes: size,
-      });
+      const read = (): AsyncIterable<Uint8Array> => createReadStream(file, { signal });
+      const load = { tasks, read, clock, signal, step, sizeBytes: (await stat(file)).size };
+      await loadDump(load);
+      await restartWorkers(load);
     });
   }
 

@@ -2,7 +2,7 @@
 // Restores a backup into a scratch directory, and a dump into a copy of its task. Then it deletes both.
 
 import { createReadStream, existsSync } from 'node:fs';
-import { rm, stat } from 'node:fs/promises';
+import { rm, stat, writeFile } from 'node:fs/promises';
 import { freemem } from 'node:os';
 import { join } from 'node:path';
 import { backupError, backupFaultOf, type Restic, type VolumeStore } from '#backup';
@@ -13,10 +13,10 @@ import { hasAmpleSpace } from '../disk-pressure/eviction-plan.ts';
 import type { TaskDrivers } from '../options.ts';
 import type { ScratchProcess } from '../task-runner/task-process.ts';
 import { downloadDump, downloadFiles } from './download.ts';
-import { type DumpTask, dumpingTask, loadDump, withDump } from './dump.ts';
-import { compareDumps, measureDump } from './dump-comparison.ts';
+import { type DumpTask, dumpingTask, loadDump, withDumpAndFacts } from './dump.ts';
 import { watchSpace } from './free-space.ts';
 import { recipeProblems } from './recipe-problems.ts';
+import { checkLoaded } from './rehearsal-checks.ts';
 import type { Session } from './session.ts';
 import type { VolumeTask } from './volume-tasks.ts';
 
@@ -103,15 +103,22 @@ export class Rehearsals {
     }
   }
 
-  /** Loads a dump into a scratch copy of its task, dumps that again, and compares the two. */
+  /** Loads a dump into a scratch copy of its task, and checks the result. Without a backup, it makes a new dump. */
   async #restoreDump(session: Session, { path, tasks }: Original, directory: string): Promise<string[]> {
     const { clock } = this.#deps;
-    const { signal, step } = session;
-    const { misplaced } = await recipeProblems([requireDockerDumpTask(tasks())], { ...session, clock });
+    const { order, volume, signal, step } = session;
+    const { misplaced, unsupported } = await recipeProblems([requireDockerDumpTask(tasks())], {
+      ...session,
+      clock,
+    });
     if (misplaced) throw notRehearsed(misplaced);
 
     const file = join(directory, 'dump');
-    await downloadDump(this.#deps.restic, session, file);
+    if (order.Backup === '') {
+      if (unsupported) throw notRehearsed(unsupported);
+      step('dumping');
+      await withDumpAndFacts(tasks(), { clock, signal }, (dump) => writeFile(file, dump, { mode: 0o600 }));
+    } else await downloadDump(this.#deps.restic, session, file);
 
     step('starting a copy of its task');
     const loader = requireDockerDumpTask(tasks());
@@ -148,12 +155,7 @@ export class Rehearsals {
       await loadDump({ tasks: () => [copy], read, clock, signal, step, sizeBytes: (await stat(file)).size });
 
       step('checking the result');
-      const { isComplete, text } = compareDumps(
-        await measureDump(read()),
-        await withDump([copy], { clock, signal }, measureDump),
-      );
-      if (!isComplete) throw backupError('not-restorable', `the restore_command succeeded, but ${text}`);
-      return [text];
+      return await checkLoaded({ volume, original: loader, copy, file, clock, signal });
     } catch (error) {
       signal.throwIfAborted();
       throw await classifyFailure(error, scratch, loader);

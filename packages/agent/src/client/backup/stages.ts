@@ -18,6 +18,7 @@ import {
 import {
   type ChangeMark,
   hasFiles,
+  measureVolume,
   type Restic,
   receivePass,
   sendAhead,
@@ -28,7 +29,7 @@ import {
 } from '#backup';
 import { AppError, type Clock, writeFileAtomic } from '#base';
 import { downloadDump, downloadFiles } from './download.ts';
-import { requireSpaceForBackup, spaceProblem, unlessDiskFills } from './free-space.ts';
+import { requireSpace, requireSpaceForBackup, spaceProblem, unlessDiskFills } from './free-space.ts';
 import type { NodeVolumes } from './node-volumes.ts';
 import { payloadSender, payloadsOf, type Session } from './session.ts';
 
@@ -78,6 +79,13 @@ export class Stages {
       if (order.Pass === 'ahead') this.#marks.set(directory, await sendAhead(run, output));
       else await (order.CopyID === '' ? this.#deps.whileUnused(volume, rest) : rest());
     });
+  }
+
+  /** Returns the size of the files at `path`, which `copy` would send. */
+  async measure(session: Session, path: string): Promise<Result> {
+    return {
+      Bytes: await measureVolume(await this.#volumeRun(this.#senderDirectory(session), path, session)),
+    };
   }
 
   /** Writes a volume's new contents into its staging directory and syncs them. It can be repeated. */
@@ -151,7 +159,9 @@ export class Stages {
     if (running?.session.order.Action !== 'stage') await running?.ended;
     const Stage = await this.#stateOf(directory);
     if (Stage !== '' || !order.Bytes) return { Stage };
-    return { Stage, Problem: await spaceProblem(this.#deps.store, order.Bytes) };
+    const bytes = order.Bytes;
+    if (order.MustFit) await this.#deps.store.withStaged((staging) => requireSpace(staging, bytes));
+    return { Stage, Problem: await spaceProblem(this.#deps.store, bytes) };
   }
 
   /** Deletes staged data, but keeps the record of a commit. `abandon` also retires a volume that the commit created. */

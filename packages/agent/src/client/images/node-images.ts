@@ -80,11 +80,12 @@ export class NodeImages implements PushedImages {
 
   withArchive<T>(
     request: PushedImageRequest,
-    load: (archive: AsyncIterable<Buffer>, partial?: AsyncIterable<Buffer>) => Promise<T>,
+    load: (archive: AsyncIterable<Buffer>, partial?: AsyncIterable<Buffer>, bytes?: number) => Promise<T>,
   ): Promise<T> {
-    return this.#using(request, (image, config, knownLayers) => {
+    return this.#using(request, async (image, config, knownLayers) => {
       const partial = knownLayers > 0 ? this.#files.archive(image, config, knownLayers) : undefined;
-      return load(this.#files.archive(image, config), partial);
+      const bytes = await this.#files.archiveBytes(image, config, knownLayers);
+      return await load(this.#files.archive(image, config), partial, bytes);
     });
   }
 

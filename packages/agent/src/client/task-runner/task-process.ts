@@ -10,6 +10,7 @@ import type {
   ExitResult,
   HealthcheckVerdict,
   ImageHealthcheck,
+  ScratchImage,
   ScratchRequest,
   ScratchTask,
   StartContext,
@@ -159,6 +160,12 @@ export class TaskProcess {
     if (options.container && !['docker', 'podman'].includes(driver.name))
       throw new AppError('unsupported', 'only a command in a container can choose its user or directory');
     return await driver.exec(id, this.#execRequest(options, paths));
+  }
+
+  /** Returns the image of the process, if its driver can copy it for a rehearsal. */
+  async inspectImage(): Promise<ScratchImage | undefined> {
+    const { driver, id } = this.#running();
+    return await driver.scratch?.imageOf(id);
   }
 
   /** Starts a copy of the process for a rehearsal. The caller has the driver remove it. */

@@ -10,6 +10,7 @@ import type {
   ExecSession,
   HealthcheckVerdict,
   ImageHealthcheck,
+  ScratchImage,
   ScratchRequest,
 } from '#drivers';
 import { isComposeJob } from '#model';
@@ -287,6 +288,10 @@ export class TaskRunner {
   /** Runs a command in the task's directory and environment, as its user. The caller must close the session. */
   async exec(options: ExecCommand): Promise<ExecSession> {
     return await this.#process.exec(options, this.#deps.allocDir.taskPaths(this.name));
+  }
+
+  async inspectImage(): Promise<ScratchImage | undefined> {
+    return await this.#process.inspectImage();
   }
 
   /** Starts a copy of the task without a network, in which a restore is rehearsed. */

@@ -141,6 +141,14 @@ export class BlobFiles {
     yield archiveEnd('config', layers.map(nameOf));
   }
 
+  /** Returns the size of the layers' files in `archive`. */
+  async archiveBytes(image: BlobKey, { layers }: ImageConfig, omitted = 0): Promise<number> {
+    let bytes = 0;
+    for (const digest of new Set(layers.slice(omitted)))
+      bytes += (await stat(this.#path({ ...image, digest }))).size;
+    return bytes;
+  }
+
   /** Reads a blob's whole file, and removes it if it is damaged. Returns whether it did. */
   async dropIfDamaged(key: BlobKey): Promise<boolean> {
     try {

@@ -12,8 +12,8 @@
 import { type Allocation, type Job, type Node, type TaskGroup, writtenVolumes } from '@serai/api';
 import {
   allocIndex,
-  backupBlockOf,
   backupPolicyOf,
+  canLoadDump,
   findTaskGroup,
   hasOutdatedFiles,
   hasWrittenTo,
@@ -137,7 +137,7 @@ function relocatedVolumeCheck(
     // A dynamic host volume without a record has never been moved or restored.
     if (!here) return dynamicId || mayStartEmpty ? undefined : elsewhere;
     if (isHeld(here)) return volumeRefusal(name, 'held');
-    if (isReservedForDump(here) && writesWithoutLoader(user, use))
+    if (isReservedForDump(here) && writesWithoutLoader(user, use, here))
       return `volume ${name} waits for a dump that this job cannot load: run its task with the backup recipe or restore_command, or restore the volume with -backup=empty`;
 
     // A node may still report a dynamic host volume that has moved away.
@@ -148,11 +148,11 @@ function relocatedVolumeCheck(
 }
 
 /** Whether a task would write to a volume into which no task of its job can load a dump. */
-const writesWithoutLoader = ({ job, name }: VolumeUser, use: VolumeUse): boolean =>
+const writesWithoutLoader = ({ job, name }: VolumeUser, use: VolumeUse, record: VolumeRecord): boolean =>
   !use.readOnly &&
   !(job.TaskGroups ?? [])
     .flatMap((group) => (group.Count > 0 ? volumeUses(job, group, name) : []))
-    .some((each) => each.kind === use.kind && each.name === use.name && backupBlockOf(each)?.Mode === 'dump');
+    .some((each) => each.kind === use.kind && each.name === use.name && canLoadDump(each, record));
 
 /** Returns the Docker volume that keeps a single instance on its node only because it is backed up. */
 export function awaitedDockerVolume(

@@ -11,6 +11,7 @@ import type {
   QuotaSpec,
   SchedulerConfiguration,
   TaskGroupHostVolumeClaim,
+  VolumeDatabase,
 } from '@serai/api';
 import type {
   AllocUsage,
@@ -97,4 +98,5 @@ export interface VolumeRecord extends VolumeLifecycle {
   readonly HasData?: boolean;
   readonly LastUser?: Pick<Allocation, 'JobID' | 'TaskGroup' | 'CreateIndex'> | null;
   readonly NodeName?: string;
+  readonly Database?: VolumeDatabase | null;
 }

@@ -2,7 +2,7 @@
 // The operation that backs up the state, or one set of volumes that are read together.
 
 import type { BackupOrderResult, Operation } from '@serai/api';
-import { repositoryAt } from '#backup';
+import { backupFaultOf, repositoryAt } from '#backup';
 import { AppError, counted } from '#base';
 import { isBeingDeleted, isClientTerminal, lacksDump, volumeState } from '#model';
 import {
@@ -42,7 +42,7 @@ import {
   saveSource,
   withBackupName,
 } from './operation.ts';
-import { backupFailureChange, retained, withBackup } from './records.ts';
+import { backupFailureChange, findingsChange, retained, withBackup } from './records.ts';
 import type { Placed } from './schedule.ts';
 import { backUpState, countMissingLayers } from './state-backup.ts';
 import { type OpenTarget, openTarget, requireOwnTarget, targetForNodes } from './target.ts';
@@ -187,7 +187,7 @@ async function recordBackup(
   run: Run,
   row: BackupSourceRow,
   backup: RecordedBackup,
-  RecipeProblem = '',
+  findings: Partial<BackupOrderResult> = {},
 ): Promise<void> {
   const { settings } = openTarget(run.context);
   await run.save((tx, stamp) => {
@@ -206,7 +206,7 @@ async function recordBackup(
         Error: '',
         FailingSinceMs: 0,
         Backoff: null,
-        RecipeProblem,
+        ...findingsChange(stored, findings, stamp.nowMs),
       };
     });
     return { PauseMs: Math.max(run.stored().Data.PauseMs ?? 0, backup.Pause / 1e6) };
@@ -216,12 +216,22 @@ async function recordBackup(
 /** Backs up one set of volumes. A dump is alone in its set, and is repeated if a schema migration interrupts it. */
 async function copySet(run: Run, sources: readonly Source[]): Promise<void> {
   if (sources[0]?.mode !== 'dump') return await copyVolumes(run, sources);
-  const { row } = sources[0];
-  await dumpBetweenMigrations(run, {
-    row,
-    dump: (signal) => copyVolumes({ ...run, signal }, [sourceOf(run.context.store.snapshot(), row)]),
-    onStarved: (why) => recordFailure(run, sources, new AppError('conflict', why)),
-  });
+  const { row, hasImpliedRecipe } = sources[0];
+  const current = (): Source[] => [sourceOf(run.context.store.snapshot(), row)];
+  try {
+    await dumpBetweenMigrations(run, {
+      row,
+      dump: (signal) => copyVolumes({ ...run, signal }, current()),
+      onStarved: (why) => recordFailure(run, sources, new AppError('conflict', why)),
+    });
+  } catch (error) {
+    if (!hasImpliedRecipe || !['dump-failed', 'dump-stalled'].includes(backupFaultOf(error) ?? ''))
+      throw error;
+    const RecipeObstacle = AppError.from(error).message;
+    await saveSource(run, row, { IsRecipeProven: false, RecipeObstacle });
+    await run.warn(`The files of ${labelOf(row)} are backed up instead of a dump: ${RecipeObstacle}`);
+    await copyVolumes(run, current());
+  }
 }
 
 /** A volume whose record gets a backup, and the one that is read for it. They differ only among replicas. */
@@ -292,9 +302,9 @@ async function copyVolumes(run: Run, sources: readonly Source[]): Promise<void> 
       if (result) await expireSnapshots(run, pairs, [result]);
       await failSources(run, [source], deletedError());
     } else if (result) {
-      const { Backup: ID, Bytes, Mode, Pause, Problem } = result;
+      const { Backup: ID, Bytes, Mode, Pause } = result;
       const origin = source.row.ReplicaOf && { ReadFrom: reader.row.ID };
-      await recordBackup(run, source.row, { ID, Time, Bytes, Mode, Pause, ...origin }, Problem);
+      await recordBackup(run, source.row, { ID, Time, Bytes, Mode, Pause, ...origin }, result);
     } else await recordMissing(run, source);
     if (result?.Problem)
       await run.warnIncomplete(

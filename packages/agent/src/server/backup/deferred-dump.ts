@@ -3,7 +3,7 @@
 
 import {
   allocVolumeUses,
-  backupBlockOf,
+  canLoadDump,
   deferredDump,
   isTerminal,
   isUseOf,
@@ -14,7 +14,8 @@ import { activeRelocation, type BackupSourceRow, type StateReader, volumeNodeId 
 import { siblingsOf } from '../volumes/replicas/replica-set.ts';
 import { groupsUsing, type Source, sourceOf, type UsingGroup } from '../volumes/sources.ts';
 
-const canLoadDump = (use: VolumeUse): boolean => backupBlockOf(use)?.Mode === 'dump';
+const hasLoader = (uses: readonly VolumeUse[], row: BackupSourceRow): boolean =>
+  uses.some((use) => canLoadDump(use, row));
 const hasInstances = ({ group }: UsingGroup): boolean => group.Count > 0;
 /** Returns the groups that use a volume, except one-off runs: they have a `backup` block, but run another command. */
 const lastingGroups = (state: StateReader, row: BackupSourceRow): UsingGroup[] =>
@@ -26,14 +27,14 @@ export const awaitsJob = (state: StateReader, { row }: Source): boolean =>
 
 /** Returns a group that should be running, and that can load a dump into a volume. */
 export const dumpLoader = (state: StateReader, row: BackupSourceRow): UsingGroup | undefined =>
-  lastingGroups(state, row).find(({ group, index, uses }) => index < group.Count && uses.some(canLoadDump));
+  lastingGroups(state, row).find(({ group, index, uses }) => index < group.Count && hasLoader(uses, row));
 
 /** Whether jobs would write to a volume although none of them can load a dump. */
 export function lacksRestoreCommand(state: StateReader, row: BackupSourceRow): boolean {
   const groups = lastingGroups(state, row);
   return (
     groups.filter(hasInstances).some(({ uses }) => uses.some(({ readOnly }) => !readOnly)) &&
-    !groups.some(({ uses }) => uses.some(canLoadDump))
+    !groups.some(({ uses }) => hasLoader(uses, row))
   );
 }
 
@@ -49,7 +50,7 @@ export const runningUses = (state: StateReader, row: BackupSourceRow): VolumeUse
 
 /** Whether a task runs that can load a dump into a volume. */
 export const isLoaderRunning = (state: StateReader, row: BackupSourceRow): boolean =>
-  runningUses(state, row).some(canLoadDump);
+  hasLoader(runningUses(state, row), row);
 
 /** Returns a volume if it has a deferred dump, its node is ready, and no move or restore is under way. */
 export function loadableVolume(state: StateReader, id: string): BackupSourceRow | undefined {

@@ -65,9 +65,9 @@ export const whileReconnecting = <T>(
 
 /** Describes a volume in a backup request to a node. With `secrets`, it includes its repository's path and password. */
 export function orderedVolume(row: BackupSourceRow, secrets?: TargetSecrets): OrderedVolume {
-  const { ID, Kind, Namespace, Name, Repository } = row;
+  const { ID, Kind, Namespace, Name, Repository, Database } = row;
   const access = secrets && { Repository, Password: repositoryAt(secrets, Repository).password.reveal() };
-  return make(OrderedVolume, { ID, Kind, Namespace, Name, ...access });
+  return make(OrderedVolume, { ID, Kind, Namespace, Name, ...(Database && { Database }), ...access });
 }
 
 function unreachableError(node: Node, cause: unknown): AppError {

@@ -33,6 +33,7 @@ import {
 } from '../volumes/sources.ts';
 import type { BackupContext } from './context.ts';
 import { asBackupOperation, isListed } from './operation.ts';
+import { needsRecipeTrial } from './recipe-trial.ts';
 import { shrinksOf } from './records.ts';
 import { lateness } from './schedule.ts';
 import { publicSettings } from './target.ts';
@@ -108,6 +109,8 @@ function viewOf(state: StateReader, source: Source, nowMs: number): BackupSource
     ...(LastRestore && { LastRestore }),
     ...(RehearsalError && !source.policy.SkipRehearsal && { RehearsalError }),
     ...(RehearsalObstacle && !source.policy.SkipRehearsal && { RehearsalObstacle }),
+    ...(needsRecipeTrial(source) &&
+      source.row.RecipeObstacle && { RecipeObstacle: source.row.RecipeObstacle }),
     Generation: source.row.Generation,
     Interval: source.policy.Interval ?? 0,
     Overdue:

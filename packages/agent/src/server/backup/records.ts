@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // What a backup or its failure changes in the record of a volume or of the state. Pure.
 
+import type { BackupOrderResult } from '@serai/api';
 import { applyRetention, backupFaultOf } from '#backup';
 import { AppError, backoffMs } from '#base';
 import { lacksDump, volumeState } from '#model';
@@ -59,6 +60,19 @@ export function withBackup({ row, policy }: Source, backup: RecordedBackup): Bac
   return { ...next, Shrinks: [shrink, ...shrinksOf(row).slice(1 - maxKeptShrinks)] };
 }
 
+/** Returns what a backup's findings change in its volume's record. A new basis needs a rehearsal. */
+export function findingsChange(
+  row: BackupSourceRow,
+  { Problem = '', Database, Basis }: Partial<BackupOrderResult>,
+  nowMs: number,
+): Partial<BackupSourceRow> {
+  return {
+    RecipeProblem: Problem,
+    ...(Database && { Database }),
+    ...(Basis && Basis !== row.Basis && { Basis, ChangedMs: row.ChangedMs || nowMs }),
+  };
+}
+
 /** Returns a volume's backoff after backups that paused it for too long, unless its policy has changed since. */
 export const backoffOf = ({ row: { Backoff }, policy }: Source): BackupSourceRow['Backoff'] =>
   Backoff?.Policy.Mode === policy.Mode && Backoff.Policy.MaxPause === policy.MaxPause ? Backoff : null;
@@ -70,6 +84,8 @@ export function backupFailureChange(source: Source, error: unknown, nowMs: numbe
   const count = backoffOf(source)?.Count ?? 0;
   return {
     ...failure,
+    // A busy database may never have a backup of its files, but can get its recipe.
+    ...(count === 0 && source.mayImplyRecipe && { ChangedMs: nowMs }),
     Backoff: { Count: count + 1, UntilMs: nowMs + backoffMs(pauseBackoff, count), Policy: source.policy },
   };
 }

@@ -27,7 +27,9 @@ import {
   saveSource,
   withBackupName,
 } from './operation.ts';
-import { openTarget, targetForNodes } from './target.ts';
+import { needsRecipeTrial, tryRecipe } from './recipe-trial.ts';
+import { intervalMsOf } from './schedule.ts';
+import { openTarget, rehearsalIntervalOf, targetForNodes } from './target.ts';
 
 /** Number of rehearsals that run at the same time, each on another node. */
 const rehearsalsAtOnce = 4;
@@ -35,6 +37,8 @@ const rehearsalsAtOnce = 4;
 const rehearsalRetryMs = 86_400_000;
 /** Minimum milliseconds before a rehearsal is retried once there is a newer backup. The wait doubles with each attempt. */
 const earlyRetryMs = 600_000;
+/** Milliseconds for which a first rehearsal lets the other backups and a release finish, at most a tenth of the backups' interval. */
+const settleMs = 300_000;
 /** Milliseconds before a rehearsal within which a verification rules out damage, as in `backup verify -rehearse`. */
 const recentCheckMs = 3_600_000;
 
@@ -69,13 +73,16 @@ export const rehearsalBlocker = (state: StateReader, { row, nodeId }: Source): O
   openOperations(state).filter(({ Kind }) => Kind === rehearsal.name)[rehearsalsAtOnce - 1];
 
 /** Returns when a volume's scheduled rehearsal is due, in Unix milliseconds, or Infinity. */
-export function rehearsalDueMs(source: Source, { RehearsalInterval }: BackupSettingsRow): number {
-  const { Backups, RehearsedMs, FirstTriedMs = 0, RehearsalError, LastRestore } = source.row;
-  if (!RehearsalInterval || source.policy.SkipRehearsal || !isBackedUp(source) || Backups.length === 0)
-    return Infinity;
-  if (RehearsedMs === undefined) return 0;
+export function rehearsalDueMs(source: Source, settings: BackupSettingsRow): number {
+  const { Backups, RehearsedMs, ChangedMs, FirstTriedMs = 0, RehearsalError, LastRestore } = source.row;
+  const intervalMs = rehearsalIntervalOf(settings) / 1e6;
+  if (intervalMs === 0 || source.policy.SkipRehearsal || !isBackedUp(source)) return Infinity;
+  if (Backups.length === 0 && !needsRecipeTrial(source)) return Infinity;
+  if (ChangedMs || RehearsedMs === undefined) {
+    const sinceMs = ChangedMs || Date.parse(Backups.at(-1)?.Time ?? '') || 0;
+    return sinceMs + Math.min(settleMs, intervalMsOf(source, settings) / 10 || Infinity);
+  }
 
-  const intervalMs = RehearsalInterval / 1e6;
   const hasRestored = LastRestore && Date.parse(LastRestore.Time) >= RehearsedMs;
   const couldEndError = RehearsalError && Backups[0] && endsRehearsalError(source, Backups[0]);
   if (hasRestored && !couldEndError) return RehearsedMs + intervalMs;
@@ -94,6 +101,7 @@ export const endsRehearsalError = ({ row, mode }: Source, restored: RecordedBack
 export function startRehearsal(tx: Tx, { row, nodeId }: Source, stamp: Stamp): Operation {
   updateBackupSource(tx, row, ({ RehearsalError, RehearsalObstacle }) => ({
     RehearsedMs: stamp.nowMs,
+    ChangedMs: 0,
     ...(!RehearsalError && !RehearsalObstacle && { FirstTriedMs: stamp.nowMs }),
   }));
   const request = {
@@ -107,11 +115,18 @@ export function startRehearsal(tx: Tx, { row, nodeId }: Source, stamp: Stamp): O
   return startOperation(tx, request, stamp);
 }
 
-/** Has a node restore a volume's newest backup into scratch space, and records the outcome. */
+/** Rehearses a volume's newest backup, and the recipe of its image. */
 async function rehearse(run: Run): Promise<void> {
-  const { store, clock } = run.context;
-  const [source] = storedSources(store.snapshot(), [run.args.ID]);
+  const [source] = storedSources(run.context.store.snapshot(), [run.args.ID]);
   if (!source) throw new AppError('not-found', 'the volume no longer exists');
+  const hasTrial = needsRecipeTrial(source);
+  if (hasTrial) await tryRecipe(run, source);
+  if (!hasTrial || source.row.Backups.length > 0) await rehearseBackup(run, source);
+}
+
+/** Has a node restore a volume's newest backup into scratch space, and records the outcome. */
+async function rehearseBackup(run: Run, source: Source): Promise<void> {
+  const { clock } = run.context;
   const label = labelOf(withBackupName(source.row));
   const [backup] = source.row.Backups;
   if (!backup) throw new AppError('not-found', `${label} was not rehearsed: it has no backup`);
@@ -127,6 +142,7 @@ async function rehearse(run: Run): Promise<void> {
       await record({
         RehearsalError,
         UnrestorableMode: backup.Mode,
+        ...(backup.Mode === 'dump' && { IsRecipeProven: false, RecipeObstacle: message }),
         ...(!source.row.RehearsalError && { MayBeDamaged: isSuspect }),
       });
       throw new AppError('invalid', `${label}: ${RehearsalError}`);
@@ -149,11 +165,6 @@ async function restoreOnNode(
   { ID, Mode, Bytes }: RecordedBackup,
 ): Promise<readonly string[]> {
   if (nodeId === '') throw new AppError('not-found', 'it was deleted');
-  if (row.ReplicaOf && Mode === 'dump')
-    throw new AppError(
-      'invalid',
-      'a member of a replicated database needs a network to start: use "serai restore -trial", and set skip_rehearsal',
-    );
 
   const open = openTarget(run.context);
   const order = {

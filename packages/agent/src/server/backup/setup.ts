@@ -27,6 +27,7 @@ import type { BackupContext, BackupTools } from './context.ts';
 import {
   foreignBackup,
   publicSettings,
+  rehearsalIntervalOf,
   requireNoTrial,
   sealTarget,
   type TargetSecrets,
@@ -72,6 +73,7 @@ export async function setUpBackups(
     Epoch: epoch ?? before?.Epoch ?? 1,
     Writer: before?.Writer ?? random.uuid(),
     Sealed: sealTarget(keyring, secrets),
+    SkipsRehearsals: (setup.RehearsalInterval ?? (before && rehearsalIntervalOf(before))) === 0,
   };
   const KeyMs = before?.KeyID === settings.KeyID ? before.KeyMs : clock.nowMs();
 

@@ -3,7 +3,7 @@
 
 import { type BackupSettings, BackupTargetSpec, decode, opt, str, struct } from '@serai/api';
 import { chooseStateSnapshot, lineageOf, repositoryAt, type Snapshot } from '#backup';
-import { AppError, Secret } from '#base';
+import { AppError, dayMs, Secret } from '#base';
 import type { Sealer } from '#secrets';
 import {
   type BackupSettingsRow,
@@ -55,9 +55,14 @@ export function unsealTarget(sealer: Sealer, { Sealed }: BackupSettingsRow): Tar
   return { target: Target, nodeTarget: NodeTarget ?? undefined, key: new Secret(RecoveryKey) };
 }
 
+/** Returns the nanoseconds between the rehearsals of a volume, by default a week, or 0 if they are off. */
+export const rehearsalIntervalOf = ({ SkipsRehearsals, RehearsalInterval }: BackupSettingsRow): number =>
+  SkipsRehearsals ? 0 : RehearsalInterval || 7 * dayMs * 1e6;
+
 /** Returns the backup settings without what only the servers need. */
 export function publicSettings(row: BackupSettingsRow): BackupSettings {
-  const { URL, KeyID, Interval, KeepLast, KeepDaily, KeepWeekly, NextRun, NodeURL, RehearsalInterval } = row;
+  const { URL, KeyID, Interval, KeepLast, KeepDaily, KeepWeekly, NextRun, NodeURL } = row;
+  const RehearsalInterval = rehearsalIntervalOf(row);
   return {
     URL,
     KeyID,

@@ -7,6 +7,7 @@ import {
   Backup_MoveVolume,
   Backup_RestoreVolume,
   Backup_Resume,
+  Backup_Seed,
 } from '@serai/api';
 import type { AccessGuard } from '../authz/guard.ts';
 import type { BackupContext } from '../backup/context.ts';
@@ -29,6 +30,7 @@ import {
   requireRecreatable,
   requireReplaceable,
 } from './requests.ts';
+import { findSeedPairs, startSeeding } from './seed.ts';
 
 /** Returns the endpoints that restore, clone and move volumes, and dismiss the data that those have kept. */
 export function moveEndpoints(context: BackupContext): readonly Endpoint[] {
@@ -44,6 +46,13 @@ export function moveEndpoints(context: BackupContext): readonly Endpoint[] {
       return startListed(context, (tx, stamp) => startRelocation(tx, request, stamp));
     }),
     endpoint(Backup_Clone, (args, { guard }) => startClone(context, guard, args)),
+    endpoint(Backup_Seed, async ({ Seed, Namespace }, { guard }) => {
+      const pairs = findSeedPairs(store.snapshot(), guard, { ...Seed, Namespace: Namespace || 'default' });
+      const started = await queueOperation(context, (tx, stamp) =>
+        startSeeding(tx, { context, guard, pairs }, stamp),
+      );
+      return { Operations: started.Operation, Index: started.Index };
+    }),
     endpoint(Backup_MoveVolume, ({ Move }, { guard }) => {
       const state = store.snapshot();
       const all = volumeSources(state);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The end of a dump's restore: the task loads the dump, or it is deferred because the job does not run.
 
+import { AppError } from '#base';
 import { deferredDump } from '#model';
 import { type StateReader, updateBackupSource, updateOperation } from '#state';
 import { dumpLoader, isLoaderRunning } from '../backup/deferred-dump.ts';
@@ -48,6 +49,8 @@ export async function loadOrDefer(run: RelocationRun, orders: TransferOrders): P
     }
   }
 
+  // The passwords to keep last only as long as this restore.
+  if (run.args.CopyOf) throw new AppError('conflict', 'its job was stopped before the dump was loaded');
   await run.save((tx) => void updateBackupSource(tx, rowIn(tx), { DeferredDump: { Backup, EndedMs: 0 } }));
   await run.warnIncomplete(
     `No job runs on ${labelOf(rowIn())}, so its restore is not complete: the dump is loaded when its job next starts`,

@@ -136,6 +136,8 @@ interface RelocationRequest {
   /** The ID of a backup or kept copy, or `empty`. A move has none. */
   readonly backup?: string;
   readonly cloneOf?: string;
+  /** The volume of another job that has the backup, and the lock that the restores of one request share. */
+  readonly copyOf?: { readonly id: string; readonly lock: string };
   readonly isRollback?: boolean;
   readonly by: Principal | OperationRow | null;
 }
@@ -143,7 +145,7 @@ interface RelocationRequest {
 /** Starts a restore or move. @throws AppError if no node suits, or another one is under way */
 export function startRelocation(
   tx: Tx,
-  { context, sources, wanted, backup = '', cloneOf = '', isRollback = false, by }: RelocationRequest,
+  { context, sources, wanted, backup = '', cloneOf = '', copyOf, isRollback = false, by }: RelocationRequest,
   stamp: Stamp,
 ): Operation {
   const isMove = backup === '';
@@ -176,13 +178,17 @@ export function startRelocation(
     kind: isMove ? volumeMove : volumeRestore,
     namespace: Listing.Namespace,
     description: backupOperationText(Listing),
-    locks: locked.flatMap(({ ID }) => [volumeLock(ID), rehearsalLock(ID)]),
+    locks: [
+      ...locked.flatMap(({ ID }) => [volumeLock(ID), rehearsalLock(ID)]),
+      ...(copyOf ? [copyOf.lock] : []),
+    ],
     // A release may be waiting for a member that the servers rebuild.
     volumes: { TakesVolumes: rows.map(({ Name }) => withoutReplicaIndex(Name)), Overtakes: by === null },
     args: {
       Listing,
       IsAnyNode: wanted === '',
       CloneOf: cloneOf,
+      ...(copyOf && { CopyOf: copyOf.id }),
       Seeds: resetsReplicas,
       AwaitsServices,
       IsReturn: isRollback,
@@ -257,7 +263,7 @@ function revalidate(tx: Tx, source: Source, { context, args }: RelocationRun): v
   const { Kind, Backup, VolumeIDs } = args.Listing;
   if (Kind === 'restore') {
     if (!source.volume) requireRecreatable(tx, source, context.options.region);
-    if (args.CloneOf === '' && Backup !== ownFiles) chooseBackup(tx, source, Backup);
+    if (args.CloneOf === '' && !args.CopyOf && Backup !== ownFiles) chooseBackup(tx, source, Backup);
     return;
   }
 
@@ -286,10 +292,12 @@ async function checkDestination({ context, args, stored, warn }: RelocationRun):
     await warn(`Node ${NodeName} is short of disk space, so the data may not fit: see "serai attention"`);
 }
 
-/** Warns if the data may not fit on the destination. The node itself stops a transfer that fills its disk. */
+/** Fails if the files to relay don't fit on the destination, and warns if the data may not. Its node checks a backup. */
 async function checkSpace({ stored, warn }: RelocationRun, all: readonly TransferOrders[]): Promise<void> {
-  const bytes = all.reduce((sum, { neededBytes }) => sum + neededBytes, 0);
-  const problem = bytes > 0 && (await all[0]?.send('status', { Bytes: bytes }))?.Problem;
+  let measured = 0;
+  for (const orders of all) measured += await orders.measure();
+  const Bytes = measured || all.reduce((sum, { neededBytes }) => sum + neededBytes, 0);
+  const problem = Bytes > 0 && (await all[0]?.send('status', { Bytes, MustFit: measured > 0 }))?.Problem;
   if (problem) await warn(`The data may not fit on node ${stored().Data.Node?.NodeName}: ${problem}`);
 }
 
@@ -313,13 +321,18 @@ async function stageAhead(run: RelocationRun): Promise<void> {
 /** Deletes the staging directories, logs what the user should know, and waits for the services. */
 async function finish(run: RelocationRun): Promise<void> {
   await removeStages(run);
-  const { Node, Results = {} } = run.stored().Data;
+  const { Node, Results = {}, Transfers = [] } = run.stored().Data;
   if (run.args.Seeds)
     await run.log('The other members start empty, one at a time, once the restored one is healthy');
   if (run.args.CloneOf !== '')
     for (const [id, { HostPath }] of Object.entries(Results))
       await run.log(
         `The files are in ${HostPath} on node ${Node?.NodeName}. To delete them: serai volume delete -type host -namespace ${run.stored().Namespace} ${id}`,
+      );
+  if (run.args.CopyOf)
+    for (const { ID, CopyID } of Transfers.filter((each) => Results[each.ID]?.KeptPath))
+      await run.log(
+        `To undo it: serai volume restore -namespace=${run.stored().Namespace} -backup=${CopyID.slice(0, 8)} ${ID.slice(0, 8)}`,
       );
   if (run.args.AwaitsServices) await awaitReady(run);
   await logEffectOnTasks(run);

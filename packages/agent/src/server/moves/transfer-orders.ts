@@ -8,7 +8,7 @@ import { NodeOrder, orderCall, orderedVolume } from '../backup/node-order.ts';
 import { openTarget, targetForNodes } from '../backup/target.ts';
 import { labelOf } from '../volumes/sources.ts';
 import { nodeVolumeOrder } from '../volumes/volume-writes.ts';
-import { ownFiles, type RelocationRun, type Transfer, volumeRow } from './transfer.ts';
+import { originRow, ownFiles, type RelocationRun, type Transfer, volumeRow } from './transfer.ts';
 
 /** Sends nodes the requests that move or restore one volume. Disposing it closes the stream of a dump. */
 export class TransferOrders {
@@ -27,11 +27,21 @@ export class TransferOrders {
     return must((await order.until('done'))[0], 'result of the node');
   }
 
-  /** Estimates the space that the destination needs. For files that are relayed, the newest backup is the only clue. */
+  /** Returns the size of the files that are relayed. It is 0 for a backup, or if their node can't tell. */
+  async measure(): Promise<number> {
+    const { ID, From } = this.transfer;
+    if (!From) return 0;
+    const { context, signal } = this.#run;
+    const Volumes = [orderedVolume(volumeRow(context.store.snapshot(), ID))];
+    const result = await this.send('measure', { ...From, Volumes }).catch(() => signal.throwIfAborted());
+    return result?.Bytes ?? 0;
+  }
+
+  /** Estimates the space that the destination needs, by the size of a backup. */
   get neededBytes(): number {
     const { context, args } = this.#run;
     const { ID, From, LoadsDump } = this.transfer;
-    const { Backups } = volumeRow(context.store.snapshot(), args.CloneOf || ID);
+    const { Backups } = originRow(context.store.snapshot(), args, ID);
     const backup = From ? Backups[0] : Backups.find((each) => each.ID === args.Listing.Backup);
     // A dump is on the disk beside the database that it becomes.
     return (backup?.Bytes ?? 0) * (LoadsDump ? 2 : 1);
@@ -61,7 +71,13 @@ export class TransferOrders {
   async fetchDump(): Promise<NodeOrder> {
     // After the switch, a refusal would leave the dump without any way to be restored.
     const ProtectsOthers = this.#run.stored().Data.Phase !== 'switched';
-    this.#dump ??= await this.#startOrder({ Action: 'load', ProtectsOthers, ...this.#backupFields() });
+    const KeepsPasswords = Boolean(this.#run.args.CopyOf);
+    this.#dump ??= await this.#startOrder({
+      Action: 'load',
+      ProtectsOthers,
+      KeepsPasswords,
+      ...this.#backupFields(),
+    });
     await this.#dump.until('staged');
     return this.#dump;
   }
@@ -109,7 +125,7 @@ export class TransferOrders {
     const { ID, Kind } = this.transfer;
     const state = context.store.snapshot();
     const open = openTarget(context);
-    const { Repository, Backups } = volumeRow(state, args.CloneOf || ID);
+    const { Repository, Backups } = originRow(state, args, ID);
     const { Backup } = args.Listing;
     const Volumes = [orderedVolume({ ...volumeRow(state, ID), Kind, Repository }, open)];
     const { Mode = '', Bytes = 0 } = Backups.find((each) => each.ID === Backup) ?? {};

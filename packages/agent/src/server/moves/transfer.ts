@@ -32,6 +32,8 @@ export interface RelocationArgs {
   readonly IsAnyNode: boolean;
   /** The volume whose backup becomes a new volume, or ''. */
   readonly CloneOf: string;
+  /** The volume of another job whose backup replaces this one's data. */
+  readonly CopyOf?: string;
   /** Whether the other members of a replicated volume stop too, and are then rebuilt from this one. */
   readonly Seeds?: boolean;
   /** Whether the restore only loads a deferred dump. */
@@ -107,6 +109,10 @@ export function volumeRow(state: StateReader, id: string): BackupSourceRow {
   throw new AppError('not-found', 'the volume no longer exists');
 }
 
+/** Returns the row of the volume whose backups a restore of the volume `id` reads. */
+export const originRow = (state: StateReader, args: RelocationArgs, id: string): BackupSourceRow =>
+  volumeRow(state, args.CopyOf || args.CloneOf || id);
+
 /** Plans a volume's transfer to a node. */
 export function planTransfer(
   tx: Tx,
@@ -120,7 +126,7 @@ export function planTransfer(
   const { kind, spec, replaces } = arrivalOn(node, source, volumeSources(tx));
   if (replaces) updateBackupSource(tx, replaces, {});
 
-  const origin = volumeRow(tx, args.CloneOf || row.ID);
+  const origin = originRow(tx, args, row.ID);
   const backup = origin.Backups.find(({ ID }) => ID === Backup);
   const copy =
     Kind === 'move' || Backup === ownFiles
@@ -254,7 +260,7 @@ function recordRestoredData(
     AwaitsDump: LoadsDump,
     ReturnsTo,
     ...(!args.IsReturn && { UndoneLoad: null }),
-    DeferredDump: LoadsDump && !dumpLoader(tx, row) ? { Backup, EndedMs: 0 } : null,
+    DeferredDump: LoadsDump && !args.CopyOf && !dumpLoader(tx, row) ? { Backup, EndedMs: 0 } : null,
     HasData: args.Seeds === true,
     BehindSinceMs: 0,
     RestoredMs: nowMs,

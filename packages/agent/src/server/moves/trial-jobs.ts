@@ -3,7 +3,7 @@
 
 import type { Job, TaskGroup } from '@serai/api';
 import { backupBlockOf, isProjectJob, volumeUses, withStops } from '#model';
-import { stopJob, type Tx, tagVersion, upsertJob, withScope } from '#state';
+import { dumpedVolumes, stopJob, type Tx, tagVersion, upsertJob, withScope } from '#state';
 import type { Stamp } from '../core/stamp.ts';
 import { inheritedSubmission } from '../jobs/project-edits.ts';
 
@@ -13,20 +13,23 @@ export function stopForTrial(tx: Tx, { nowNs }: Stamp): void {
 
   for (const job of [...tx.jobs()].filter(({ Stop }) => !Stop)) {
     if (isProjectJob(job)) {
-      const stopped = withStops(job, (group) => !loadsDump(job, group));
+      const stopped = withStops(job, (group) => !loadsDump(tx, job, group));
       upsertJob(tx, {
         job: { ...withScope(tx, stopped, { kind: 'change' }), SubmitTime: nowNs },
         submission: inheritedSubmission(tx, job),
       });
-    } else if (!job.TaskGroups?.every((group) => loadsDump(job, group))) stopAndKeep(tx, job, nowNs);
+    } else if (!job.TaskGroups?.every((group) => loadsDump(tx, job, group))) stopAndKeep(tx, job, nowNs);
   }
 }
 
 /** Whether a group is only a database with a dump, and at most its mesh proxy. */
-function loadsDump(job: Job, group: TaskGroup): boolean {
+function loadsDump(tx: Tx, job: Job, group: TaskGroup): boolean {
   if (job.Type !== 'service' || group.Count === 0) return false;
   const databases = volumeUses(job, group, '[0]').flatMap((use) =>
-    backupBlockOf(use)?.Mode === 'dump' ? use.task.Name : [],
+    backupBlockOf(use)?.Mode === 'dump' ||
+    dumpedVolumes(tx, job.Namespace, use).some(({ Backups }) => Backups[0]?.Mode === 'dump')
+      ? use.task.Name
+      : [],
   );
   return (
     databases.length > 0 && (group.Tasks ?? []).every(({ Name, Kind }) => Kind || databases.includes(Name))

@@ -21,6 +21,7 @@ import {
   isSystemLike,
   isTerminal,
   isUseOf,
+  runsDatabase,
   unqualifiedVolumeName,
   type VolumeUse,
   volumeUses,
@@ -50,6 +51,9 @@ export interface Source {
   /** Whether it is a static volume whose mode is `off` only because none of its writers has a `backup` block. */
   readonly lacksBlock: boolean;
   readonly policy: BackupPolicy;
+  /** Whether its job leaves it open to use the recipe of its image, and whether that is in use. */
+  readonly mayImplyRecipe: boolean;
+  readonly hasImpliedRecipe: boolean;
   /** Whether it is a static or Docker volume whose node has left the cluster. */
   readonly isLost: boolean;
   /** Whether it is a member of a replicated volume whose backups are recorded with another member. */
@@ -93,7 +97,11 @@ export function sourceOf(state: StateReader, known: BackupSourceRow): Source {
   const users = live.length > 0 ? live : all.filter(({ CreateIndex }) => CreateIndex === newest);
 
   const uses = users.flatMap(allocVolumeUses).filter((use) => isUseOf(use, row));
-  const policy = (uses.every(({ readOnly }) => readOnly) && row.Policy) || backupPolicyOf(uses);
+  const declared = (uses.every(({ readOnly }) => readOnly) && row.Policy) || backupPolicyOf(uses);
+  const mayImplyRecipe = allowsImpliedRecipe(row, users);
+  const hasImpliedRecipe =
+    mayImplyRecipe && row.IsRecipeProven === true && uses.some((use) => runsDatabase(use, row.Database));
+  const policy = hasImpliedRecipe ? { ...declared, Mode: 'dump' } : declared;
   const isUnwanted = row.Kind === 'static' && !uses.some((use) => backupBlockOf(use));
   const volume = row.Kind === 'host' && nodeId !== '' ? state.hostVolume(row.ID) : undefined;
   const isOff = isUnwanted || (live.length === 0 && hasTurnedBackupsOff(state, { row, users }));
@@ -102,7 +110,29 @@ export function sourceOf(state: StateReader, known: BackupSourceRow): Source {
 
   const isLost = row.Kind !== 'host' && nodeId !== '' && !state.node(nodeId);
   const isCovered = backupOwnerOf(state, row).ID !== row.ID;
-  return { row, nodeId, volume, users, mode, lacksBlock, policy, isLost, isCovered };
+  return {
+    row,
+    nodeId,
+    volume,
+    users,
+    mode,
+    lacksBlock,
+    policy,
+    mayImplyRecipe,
+    hasImpliedRecipe,
+    isLost,
+    isCovered,
+  };
+}
+
+/** Whether one task writes to a volume, and no other task of its allocation to one that must be of the same moment. */
+function allowsImpliedRecipe(row: BackupSourceRow, users: readonly Allocation[]): boolean {
+  const writes = users
+    .filter(({ Job: job }) => !job?.OneOff)
+    .flatMap(allocVolumeUses)
+    .filter(({ readOnly }) => !readOnly);
+  const hasBlock = writes.some((use) => isUseOf(use, row) && backupBlockOf(use));
+  return !row.ReplicaOf && !hasBlock && new Set(writes.map(({ task }) => task.Name)).size === 1;
 }
 
 /** Whether the group that last used a Docker volume has turned its backups off since. */

@@ -3,7 +3,7 @@
 
 import type { Allocation } from '@serai/api';
 import { AppError } from '#base';
-import { allocVolumeUses, backupBlockOf, isUseOf, lacksDump, type VolumeUse } from '#model';
+import { allocVolumeUses, canLoadDump, isUseOf, lacksDump, type VolumeUse } from '#model';
 import type { StateReader } from '../reader.ts';
 import { type BackupSettingsRow, type BackupSourceRow, backupSettingsKey } from '../tables/backup-rows.ts';
 import type { OperationRow } from '../tables/operation-rows.ts';
@@ -42,11 +42,9 @@ export function volumeNodeId(state: StateReader, row: BackupSourceRow): string {
   return volume?.Namespace === row.Namespace ? volume.NodeID : '';
 }
 
-/** Returns the records of the volume that a task uses, if the task backs it up as a dump. */
+/** Returns the records of the volume that a task uses, if the task can load a dump into it. */
 export const dumpedVolumes = (state: StateReader, namespace: string, use: VolumeUse): BackupSourceRow[] =>
-  backupBlockOf(use)?.Mode === 'dump'
-    ? state.volumeRecords(namespace, use.name).filter((row) => isUseOf(use, row))
-    : [];
+  state.volumeRecords(namespace, use.name).filter((row) => isUseOf(use, row) && canLoadDump(use, row));
 
 /** Returns the allocation with a list of its tasks whose dump is not loaded, which keeps traffic from it. */
 export function withAwaitedDumps(state: StateReader, alloc: Allocation): Allocation {

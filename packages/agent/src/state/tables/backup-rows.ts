@@ -8,6 +8,7 @@ import type {
   KeptCopy,
   RestoreRecord,
   TaskBackup,
+  VolumeDatabase,
 } from '@serai/api';
 import type { VolumeLifecycle } from '#model';
 
@@ -35,6 +36,8 @@ export interface BackupSettingsRow extends BackupSettings {
   readonly QuietUntilMs?: number;
   /** When the leader found that another cluster has taken over the target, in Unix milliseconds, or 0. */
   readonly SupersededMs?: number;
+  /** Whether rehearsals were turned off. Otherwise a `RehearsalInterval` of 0 means the default. */
+  readonly SkipsRehearsals?: boolean;
   /** Whether the cluster calls no outside service while it is a trial restore. */
   readonly IsMuted?: boolean;
   readonly ModifyIndex: number;
@@ -105,6 +108,16 @@ export interface BackupSourceRow extends VolumeLifecycle {
   readonly UnrestorableMode?: string;
   /** Why its recipe may not restore its newest dump. */
   readonly RecipeProblem?: string;
+  /** The database that its node has last found on it. That task can load its dumps without a `backup` block. */
+  readonly Database?: VolumeDatabase | null;
+  /** Whether the recipe of `Database` has passed a rehearsal and not failed since, so that it is the default. */
+  readonly IsRecipeProven?: boolean;
+  /** As in `BackupSource`. */
+  readonly RecipeObstacle?: string;
+  /** As in `BackupOrderResult`, of the last backup that had one. */
+  readonly Basis?: string;
+  /** When something changed that no rehearsal has covered yet, in Unix milliseconds, or 0. */
+  readonly ChangedMs?: number;
   /** When its last rehearsal was started, in Unix milliseconds. */
   readonly RehearsedMs?: number;
   /** When the first of its rehearsals since the last successful one was started, in Unix milliseconds. */

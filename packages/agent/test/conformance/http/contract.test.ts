@@ -216,6 +216,8 @@ const ours = new Set([
   'POST /v1/backup/restore',
   'PUT /v1/backup/move',
   'POST /v1/backup/move',
+  'PUT /v1/backup/seed',
+  'POST /v1/backup/seed',
   'PUT /v1/backup/clone',
   'POST /v1/backup/clone',
   'PUT /v1/backup/dismiss',

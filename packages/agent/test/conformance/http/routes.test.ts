@@ -85,6 +85,7 @@ const valid: Readonly<Record<string, { readonly query?: string; readonly body?: 
   'backup.verify': { body: { VolumeIDs: [] } },
   'backup.rehearse': { body: { VolumeIDs: [] } },
   'backup.restore': { body: { VolumeID: 'x1' } },
+  'backup.seed': { body: { JobID: 'x1', FromJobID: 'x2' } },
   'backup.clone': { body: { VolumeID: 'x1' } },
   'backup.dismiss': { body: { VolumeID: 'x1' } },
   'backup.download': { body: { Path: 'x1' } },

@@ -10,6 +10,7 @@ import { shippedDirectory } from './shipped.ts';
 export function peerProgram(
   name:
     | 'actionlint'
+    | 'mysqld'
     | 'patroni'
     | 'vault'
     | 'consul'

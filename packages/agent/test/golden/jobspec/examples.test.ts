@@ -91,9 +91,10 @@ test('each example of job init -template is a valid job, and formatted', () => {
   assert.deepEqual(names, [...new Set(names)].sort());
 });
 
-test('the replicated database opts out of rehearsals, which cannot start its members', () => {
+test('the replicated database does not opt out of rehearsals', () => {
   const filename = 'postgres.nomad.hcl';
   const source = readFileSync(new URL(`../postgres/${filename}`, directory), 'utf8');
   const { job } = parseJob({ source, filename }, { random: seededRandom(1) });
-  assert.equal(canonicalizeJob(job).TaskGroups?.[0]?.Tasks?.[0]?.Backup?.SkipRehearsal, true);
+  const backup = canonicalizeJob(job).TaskGroups?.[0]?.Tasks?.[0]?.Backup;
+  assert.deepEqual([backup?.Mode, Boolean(backup?.SkipRehearsal)], ['dump', false]);
 });

@@ -10,8 +10,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { must, systemClock } from '#base';
-import { recipeCommands, recipeProbe } from '#model';
+import { recipeCommands, recipeScript } from '#model';
 import { descendantsOf, readStat } from '#supervisor';
+import { compareFacts } from '../../../src/client/backup/dump-facts.ts';
 import { killCommand } from '../../../src/drivers/docker/container/kill-command.ts';
 import { eventually, waitTimeoutMs } from '../../e2e/stage/program.ts';
 
@@ -69,13 +70,13 @@ function task(
     env,
     sh,
     serve,
-    probe: () => run(recipeProbe({ Recipe: recipe }) ?? []),
+    ask: (script: 'probe' | 'facts' | 'passwords') => run(recipeScript({ Recipe: recipe }, script) ?? []),
     dump: () => run(DumpCommand),
-    restore: (dump: string) => run(RestoreCommand, dump),
+    restore: (dump: string, ...args: string[]) => run([...RestoreCommand, ...args], dump),
   };
 }
 
-async function postgres(t: TestContext, password: string) {
+async function postgres(t: TestContext, password: string, options = '') {
   const variables = { POSTGRES_USER: 'Shop-owner', POSTGRES_PASSWORD_FILE: 'password' };
   const own = task(t, 'postgres', { password, variables });
   const sql = (text: string): string =>
@@ -85,7 +86,7 @@ async function postgres(t: TestContext, password: string) {
   // The init script of the PostGIS image creates a template database.
   sql('CREATE DATABASE shop; CREATE DATABASE template_postgis IS_TEMPLATE true');
   assert.throws(() => own.restore(''), { stderr: /does not listen on TCP yet/ });
-  await own.serve('postgres -F -D data -k $PWD -h 127.0.0.1', () => sql('SELECT 1'));
+  await own.serve(`postgres -F -D data -k $PWD -h 127.0.0.1 ${options}`, () => sql('SELECT 1'));
   return { ...own, sql };
 }
 
@@ -108,9 +109,42 @@ test(
     );
     assert.throws(() => fresh.restore('nonsense;'), /syntax error/);
 
-    assert.equal(old.probe(), `${old.cwd}/data\n`);
+    assert.equal(old.ask('probe'), `${old.cwd}/data\n`);
     old.sql("\\c shop\nUPDATE pg_extension SET extname = 'timescaledb'");
-    assert.equal(old.probe(), `${old.cwd}/data\ntimescaledb\n`);
+    assert.equal(old.ask('probe'), `${old.cwd}/data\ntimescaledb\n`);
+  },
+);
+
+test(
+  'the postgres recipe restores pg_cron and an index that needs a search path, and its facts show what is lost',
+  needs(`${postgresBin}/../lib/pg_cron.so`),
+  async (t) => {
+    const server = await postgres(t, 'word', '-c shared_preload_libraries=pg_cron');
+    const lookalikes = "DROP DATABASE postgres;\nSELECT pg_catalog.set_config('search_path', '', false);";
+    server.sql(`CREATE EXTENSION pg_cron; SELECT cron.schedule('0 0 1 1 *', 'SELECT 1');
+    CREATE TABLE notes AS SELECT string_to_table($$${lookalikes}$$, E'\\n') AS line`);
+    const worker =
+      "SELECT 1 FROM pg_stat_activity WHERE backend_type = 'pg_cron launcher' AND datname = 'postgres'";
+    await eventually('the scheduler is connected', waitTimeoutMs, () => server.sql(worker) || assert.fail());
+    server.restore(server.dump());
+    assert.equal(server.sql('SELECT command FROM cron.job'), 'SELECT 1');
+    assert.match(server.ask('probe'), /^preloads$/m);
+
+    server.sql(`CREATE EXTENSION earthdistance CASCADE; CREATE TABLE places AS SELECT 1.0::float AS at;
+    CREATE INDEX ON places (ll_to_earth(at, at));
+    CREATE FUNCTION twice(n float) RETURNS float IMMUTABLE LANGUAGE sql AS 'SELECT 2 * n';
+    CREATE FUNCTION scaled(n float) RETURNS float IMMUTABLE LANGUAGE sql AS 'SELECT twice(n)';
+    CREATE INDEX ON places (scaled(at));
+    CREATE TABLE own AS SELECT 1 AS n; ALTER EXTENSION cube ADD TABLE own`);
+    const facts = server.ask('facts');
+    const dump = server.dump();
+    assert.throws(() => server.restore(dump), { status: 3 });
+    server.restore(dump, 'fallback');
+    assert.equal(server.sql('TABLE notes'), lookalikes);
+    assert.deepEqual(compareFacts(facts, server.ask('facts')).lacking, ['rows of postgres.own: missing']);
+
+    server.sql('ALTER DATABASE shop ALLOW_CONNECTIONS false');
+    assert.throws(server.dump, { stderr: /would leave out the database shop/ });
   },
 );
 
@@ -225,6 +259,41 @@ test(
     assert.throws(() => fresh.restore('nonsense;'), /SQL syntax/);
     old.sql('CREATE TABLE shop.visits (n INT) ENGINE = MyISAM');
     assert.throws(old.dump, { stderr: /shop.visits would be inconsistent/ });
+  },
+);
+
+test(
+  "the mariadb recipe restores a table's history, and keeps the passwords of another server",
+  needs('/usr/sbin/mariadbd'),
+  async (t) => {
+    const variables = { MYSQL_USER: 'local', MYSQL_PASSWORD: 'rotated', MARIADB_USER_HOST: 'localhost' };
+    const server = await mariadb(t, 'word', { MARIADB_ROOT_PASSWORD: 'word', ...variables });
+    const logIn = (login: string): string => server.sh(`mariadb -NB -u ${login}`, 'SELECT 1');
+    server.sql(
+      `${orders} CREATE USER local@localhost IDENTIFIED BY 'old'; CREATE USER ann IDENTIFIED BY 'ann'`,
+    );
+    if (!mysqlBin)
+      server.sql(
+        'USE shop; CREATE TABLE prices WITH SYSTEM VERSIONING AS SELECT 1 AS n; UPDATE prices SET n = 2',
+      );
+    const facts = server.ask('facts');
+    const dump = server.dump();
+
+    server.sql("DROP DATABASE shop; DROP USER ann; ALTER USER app IDENTIFIED BY 'staging'");
+    assert.match(
+      compareFacts(facts, server.ask('facts')).lacking.join(),
+      /view shop.items.*trigger.*rows of shop.orders/,
+    );
+    server.restore(dump + server.ask('passwords'));
+    assert.deepEqual(compareFacts(facts, server.ask('facts')).lacking, []);
+    assert.deepEqual([logIn('app -pstaging'), logIn('local -protated')], ['1', '1']);
+    assert.throws(() => logIn('ann -pann'), /locked/);
+    if (mysqlBin) return;
+
+    assert.equal(server.sql('SELECT n FROM shop.prices FOR SYSTEM_TIME ALL ORDER BY n'), '1\n2');
+    server.sql(`CREATE TABLE shop.exact (n INT, a BIGINT UNSIGNED AS ROW START, b BIGINT UNSIGNED AS ROW END,
+      PERIOD FOR SYSTEM_TIME(a, b)) WITH SYSTEM VERSIONING`);
+    assert.throws(server.dump, { stderr: /would lack the history of shop.exact/ });
   },
 );
 

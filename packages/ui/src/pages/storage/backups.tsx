@@ -118,7 +118,7 @@ const sourceColumns: readonly Column<BackupSource>[] = [
     cell: ({ Backups }) => Backups?.[0] && formatBytes(Backups[0].Bytes),
   },
   { key: 'node', title: strings.node, wide: true, cell: ({ NodeName }) => NodeName },
-  { key: 'mode', title: strings.mode, wide: true, cell: ({ Mode }) => Mode },
+  { key: 'mode', title: strings.mode, wide: true, cell: (source) => <BackupMode source={source} /> },
   {
     key: 'verified',
     title: strings.verified,
@@ -132,6 +132,15 @@ const sourceColumns: readonly Column<BackupSource>[] = [
     cell: (source) => source.Kind !== 'state' && <Restored source={source} />,
   },
 ];
+
+function BackupMode({ source: { Mode, RecipeObstacle } }: SourceProps): JSX.Element {
+  return (
+    <>
+      {Mode}
+      {RecipeObstacle && <p class="muted">{strings.recipeUnused(RecipeObstacle)}</p>}
+    </>
+  );
+}
 
 function Restored({ source: { LastRestore: last, RehearsalObstacle } }: SourceProps): JSX.Element {
   return (

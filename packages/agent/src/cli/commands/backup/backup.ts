@@ -48,7 +48,7 @@ Without a target, the command changes only the schedule, the retention and -node
     interval: { kind: 'duration', help: 'Time between backups, or 0 for none. At first 1h.' },
     rehearse: {
       kind: 'duration',
-      help: 'Time between rehearsals of each restore, as with "backup verify -rehearse": at least 1h. At first 0, for none.',
+      help: 'Time between rehearsals of each restore, as with "backup verify -rehearse": at least 1h, or 0 for none. At first 168h.',
     },
     'keep-last': { kind: 'int', help: 'Number of the latest backups to keep. At first 24.' },
     'keep-daily': { kind: 'int', help: 'Number of days whose last backup is kept. At first 7.' },

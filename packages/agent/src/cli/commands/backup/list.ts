@@ -158,6 +158,7 @@ function sourceSections(source: BackupSource, nowMs: number): string[] {
       ...(source.Interval ? [['Interval', formatDuration(source.Interval / 1e6)] as const] : []),
       ['Verified', verifiedMs > 0 ? formatAge(verifiedMs, nowMs) : 'never'],
       ...(source.Kind === 'state' ? [] : [['Restored', restoredText(source, nowMs)] as const]),
+      ...(source.RecipeObstacle ? [['Recipe', `not used: ${source.RecipeObstacle}`] as const] : []),
       ['Status', [statusOf(source), ...problemsOf(source)].join(': ')],
     ]),
     backups.length > 0 ? formatList([['Backup', 'Time', 'Size', 'Mode', 'Pause'], ...backups]) : 'No backups',

@@ -4,7 +4,7 @@
 
 import { Alloc_CheckDependencies, type Job, make } from '@serai/api';
 import { AppError, backoffMs, type Clock } from '#base';
-import { findTaskGroup } from '#model';
+import { declaredVolumes, findTaskGroup } from '#model';
 import type { RpcCaller } from '#rpc';
 import type { AllocDir } from '../../task/alloc-dir.ts';
 import { taskEvents } from '../../task/task-events.ts';
@@ -49,16 +49,23 @@ export function jobDependenciesHook(deps: JobDependencyHookDependencies): TaskHo
   };
 }
 
-function mayWait(job: Job, group: string): boolean {
+/** Whether an allocation is known to have something to wait for, so that it must not start without the servers. */
+function mustAsk(job: Job, group: string): boolean {
   if (job.DependsOn?.length) return true;
   if (!findTaskGroup(job, group)?.DependsOn?.length) return false;
   return (job.TaskGroups ?? []).some(({ Tasks }) => Tasks?.some(({ Backup }) => Backup?.Mode === 'dump'));
 }
 
+/** Only the servers know whether a volume without a `backup` block has the recipe of its image. */
+function mayWait(job: Job, group: string): boolean {
+  const hasVolumes = (job.TaskGroups ?? []).some((each) => declaredVolumes(each).length > 0);
+  return mustAsk(job, group) || (hasVolumes && Boolean(findTaskGroup(job, group)?.DependsOn?.length));
+}
+
 /** Returns what the allocation is waiting for, or '' if it may start. */
 async function check(
   { rpc, nodeSecret }: JobDependencyHookDependencies,
-  { alloc, region, signal }: TaskContext,
+  { alloc, job, region, signal }: TaskContext,
 ): Promise<string> {
   const method = Alloc_CheckDependencies;
   const args = make(method.request, { Region: region, AuthToken: nodeSecret(), AllocID: alloc.ID });
@@ -66,6 +73,7 @@ async function check(
     return (await rpc.call(method, args, { signal, timeoutMs: checkTimeoutMs })).Message;
   } catch (error) {
     if (signal.aborted) throw error;
+    if (!mustAsk(job, alloc.TaskGroup)) return '';
     return `waiting for the servers to check depends_on: ${AppError.from(error).message}`;
   }
 }

@@ -8,9 +8,17 @@ import { dirname, join, relative } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { any, bool, list, map, type Static, str, struct } from '@serai/api';
 import type { Clock } from '#base';
-import type { ScratchRequest, ScratchTask, ScratchTasks, TaskPaths, TaskStart } from '../../contract.ts';
+import type {
+  ScratchImage,
+  ScratchRequest,
+  ScratchTask,
+  ScratchTasks,
+  TaskPaths,
+  TaskStart,
+} from '../../contract.ts';
 import type { EngineClient } from '../engine/engine-client.ts';
 import { FrameReader } from '../engine/frames.ts';
+import { ImageInspect } from '../engine/objects.ts';
 import type { Containers } from './containers.ts';
 import { openExec } from './exec-process.ts';
 import type { KeptContainers } from './kept-containers.ts';
@@ -27,7 +35,7 @@ type Original = Static<typeof Original>;
 
 /** The settings that a copy inherits. Ports, labels, devices, privileged mode and shared namespaces are not among them. */
 const inherited = {
-  Config: /^(Cmd|Entrypoint|Env|OpenStdin|User|WorkingDir)$/,
+  Config: /^(Cmd|Entrypoint|OpenStdin|User|WorkingDir)$/,
   HostConfig:
     /^(Cap(Add|Drop)|CgroupParent|Cpu(Period|Quota)|GroupAdd|Init|PidsLimit|ReadonlyRootfs|Runtime|SecurityOpt|ShmSize|StorageOpt|Tmpfs|Ulimits|UsernsMode)$/,
 };
@@ -69,6 +77,14 @@ export class ScratchContainers implements ScratchTasks {
     this.#secrets = join('/run', this.#name);
   }
 
+  async imageOf(taskId: string): Promise<ScratchImage> {
+    const { engine, containerOf } = this.#deps;
+    const call = { what: "inspecting the task's image" };
+    const { Image } = await engine.read(Original, 'GET', `/containers/${containerOf(taskId)}/json`, call);
+    const { Config } = await engine.read(ImageInspect, 'GET', `/images/${Image}/json`, call);
+    return { id: Image, entrypoint: Config?.Entrypoint ?? [], env: Config?.Env ?? [] };
+  }
+
   async start({ id, paths }: Pick<TaskStart, 'id' | 'paths'>, request: ScratchRequest): Promise<ScratchTask> {
     const { engine, containers, containerOf } = this.#deps;
     const call = { what: 'copying the container' };
@@ -80,6 +96,7 @@ export class ScratchContainers implements ScratchTasks {
     const Memory = Math.min(Number(original.HostConfig?.['Memory']) || Infinity, request.memoryLimitBytes);
     const copy = await containers.createAs(this.#name, {
       ...inheritedOf(original, 'Config'),
+      Env: [...((original.Config?.['Env'] as string[] | null) ?? []), 'SERAI_REHEARSAL=1'],
       Image: original.Image,
       Hostname: 'localhost',
       Healthcheck: { Test: ['NONE'] },

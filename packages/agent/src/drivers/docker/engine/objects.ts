@@ -65,6 +65,7 @@ export const ImageConfig = struct('ImageConfig', {
   Volumes: opt(map(any)),
   Entrypoint: opt(list(str)),
   Cmd: opt(list(str)),
+  Env: opt(list(str)),
   Shell: opt(list(str)),
   Healthcheck: opt(ptr(Healthcheck)),
 });

@@ -21,6 +21,7 @@ import {
   parseImage,
   shortImageName,
 } from './image-reference.ts';
+import { requireImageSpace } from './image-space.ts';
 import { ImageStore, type UsedImage } from './image-store.ts';
 import { PushedImageLoader } from './pushed-image-loader.ts';
 
@@ -287,6 +288,7 @@ export class ImageProvider {
     await using file = await new SafeDir(root).openRead(path);
     context.report('Loading image', { archive });
     const what = `the archive ${JSON.stringify(archive)}`;
+    await requireImageSpace(this.#engine, (await file.stat()).size, what);
     const id = await loadImage(this.#engine, untaggedArchive(file, { image, what }), {
       what: `loading the image from ${JSON.stringify(archive)}`,
       signal: context.signal,

@@ -11,6 +11,7 @@ import { hasErrorCode } from '../engine/engine-error.ts';
 import { ImageInspect } from '../engine/objects.ts';
 import { loadImage } from './image-archive.ts';
 import type { ImageOwners } from './image-owners.ts';
+import { requireImageSpace } from './image-space.ts';
 import { UnfinishedLoads } from './unfinished-loads.ts';
 
 /** Maximum number of pushed images that a driver downloads and loads at once. Further ones wait. */
@@ -132,7 +133,9 @@ export class PushedImageLoader {
       const { namespace, jobId } = task.owner;
       const user = task.allocId ? { allocId: task.allocId } : { namespace, jobId };
       const request = { ...user, reference, signal, report: context.report };
-      return await pushedImages.withArchive(request, async (archive, partial) => {
+      return await pushedImages.withArchive(request, async (archive, partial, bytes = 0) => {
+        // The daemon stores the archive, and then unpacks it.
+        await requireImageSpace(engine, 2 * bytes, `the image ${name}`);
         const preloaded = await this.#deps.preloaded();
         using _recorded = await this.#unfinished.begin(id);
         context.report('Loading image', { image: reference });

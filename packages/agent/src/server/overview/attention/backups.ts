@@ -19,6 +19,7 @@ import { restoreAgainCommand } from '../../backup/dump-waits.ts';
 import { withBackupName } from '../../backup/operation.ts';
 import { backoffOf } from '../../backup/records.ts';
 import { intervalMsOf, lateness, skipReason } from '../../backup/schedule.ts';
+import { rehearsalIntervalOf } from '../../backup/target.ts';
 import {
   createdMs,
   isBackedUp,
@@ -82,7 +83,8 @@ export function backupIssues(state: StateReader): readonly Issue[] {
 }
 
 /** Reports a rehearsal that failed or could not be tried. The error may name files, so the issue omits it. */
-function rehearsalIssues({ row, policy }: Source, { RehearsalInterval }: BackupSettingsRow): Issue[] {
+function rehearsalIssues({ row, policy }: Source, settings: BackupSettingsRow): Issue[] {
+  const RehearsalInterval = rehearsalIntervalOf(settings);
   const label = labelOf(withBackupName(row));
   const argument = `-namespace=${row.Namespace} ${shellQuote(row.ID.slice(0, 8))}`;
   const failed: Issue = {

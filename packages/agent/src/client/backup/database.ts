@@ -1,0 +1,55 @@
+// SPDX-License-Identifier: MPL-2.0
+// Finds the database on a volume, by its task's recipe or by the configuration of its image.
+
+import { createHash } from 'node:crypto';
+import type { BackupOrderResult, OrderedVolume } from '@serai/api';
+import { allocVolumeUses, imageRecipe, isUseOf, recipeCommands } from '#model';
+import { dumpingTask } from './dump.ts';
+import { type AskedTask, askDatabase, type CommandRun, probeDatabase } from './recipe-scripts.ts';
+import { impliedRecipe, mountOf, type VolumeTask } from './volume-tasks.ts';
+
+type Search = CommandRun & { readonly volume: OrderedVolume };
+
+/** Returns the running task that can dump a volume. One of an official image gets that image's recipe. */
+export async function findDatabase(
+  tasks: readonly VolumeTask[],
+  search: Search,
+): Promise<VolumeTask | undefined> {
+  const declared = dumpingTask(tasks.filter(({ isImplied }) => !isImplied));
+  if (declared) return declared;
+
+  const [writer, other] = tasks.filter(({ task, writes }) => writes && task.isRunning);
+  const image = writer && !other && (await writer.task.inspectImage().catch(() => undefined));
+  const known = image && imageRecipe(image);
+  if (!writer || !known) return undefined;
+
+  const found = { ...writer, ...impliedRecipe(known.recipe) };
+  const [directory] = await probeDatabase(found, search);
+  const mount = mountOf(found, directory || known.directory);
+  return mount && isUseOf(mount.use, search.volume) ? found : undefined;
+}
+
+/** Returns the lines for what a volume holds beside the contents of a dump, as `asked` sees them. */
+export async function readSettings(of: VolumeTask, asked: AskedTask, search: Search): Promise<string[]> {
+  const use = allocVolumeUses(of.runner.alloc).find(
+    (each) => each.task.Name === of.task.name && isUseOf(each, search.volume),
+  );
+  const output = await askDatabase(asked, ['settings', use?.targets[0] ?? ''], search);
+  return output.split('\n').filter(Boolean).sort();
+}
+
+/** Describes a volume's database for the leader, which rehearses the first backup with a new `Basis`. */
+export async function describeDatabase(
+  of: VolumeTask,
+  search: Search & { readonly isDump: boolean },
+): Promise<Pick<BackupOrderResult, 'Database' | 'Basis'>> {
+  const { task, block, isImplied } = of;
+  const image = await task.inspectImage().catch(() => undefined);
+  const commands = block && (recipeCommands(block) ?? block);
+  const settings = isImplied && search.isDump ? await readSettings(of, of, search).catch(() => []) : [];
+  const basis = [search.isDump, image?.id, commands?.DumpCommand, commands?.RestoreCommand, settings];
+  return {
+    Basis: createHash('sha256').update(JSON.stringify(basis)).digest('hex').slice(0, 16),
+    ...(block?.Recipe && { Database: { Recipe: block.Recipe, Task: task.name } }),
+  };
+}

@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: MPL-2.0
+// Facts that a database states about itself, such as its tables' rows. They end its dump as a comment, so that a rehearsal
+// can find what the dump tool has left out. Pure.
+
+const marker = '\n-- Facts for a rehearsal: ';
+
+/** Returns the comment with the facts that were the same before and after a dump, and so must be true of it. */
+export function factsComment(before: string, after: string): Buffer {
+  const earlier = new Set(before.split('\n'));
+  const stable = after.split('\n').filter((line) => line !== '' && earlier.has(line));
+  // The names are the users', and must not be able to end the comment.
+  const encoded = Buffer.from(stable.join('\n'), 'latin1').toString('base64');
+  return Buffer.from(encoded && `${marker}${encoded}\n`);
+}
+
+/** Returns the facts at the end of a dump, and the bytes that they take. Earlier releases wrote none. */
+export function parseFactsComment(end: string): { readonly facts: string; readonly bytes: number } {
+  const comment = end.slice(Math.max(0, end.lastIndexOf(marker)));
+  const encoded = comment.slice(marker.length, -1);
+  if (!comment.startsWith(marker) || encoded.includes('\n')) return { facts: '', bytes: 0 };
+  return { facts: Buffer.from(encoded, 'base64').toString('latin1'), bytes: comment.length };
+}
+
+function countsOf(facts: string): Map<string, number> {
+  const matches = [...facts.matchAll(/^(.+)\|(\d+)\|[^|\n]*$/gm)];
+  return new Map(matches.map(([, name = '', count]) => [name, Number(count)]));
+}
+
+/** Returns the number of a source's facts, and describes those that its restored copy falls short of. */
+export function compareFacts(
+  source: string,
+  restored: string,
+): { readonly count: number; readonly lacking: string[] } {
+  const [wanted, found] = [countsOf(source), countsOf(restored)];
+  const lacking = [...wanted]
+    .filter(([name, count]) => (found.get(name) ?? -1) < count)
+    .map(
+      ([name, count]) => `${name}: ${found.has(name) ? `${found.get(name)} instead of ${count}` : 'missing'}`,
+    );
+  return { count: wanted.size, lacking };
+}

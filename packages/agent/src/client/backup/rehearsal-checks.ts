@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: MPL-2.0
+// Checks the database that has loaded a dump in a rehearsal. A command can exit with 0 and load only a part.
+
+import { createReadStream } from 'node:fs';
+import { stat } from 'node:fs/promises';
+import { buffer } from 'node:stream/consumers';
+import type { OrderedVolume } from '@serai/api';
+import { backupError } from '#backup';
+import { counted } from '#base';
+import { readSettings } from './database.ts';
+import { type DumpTask, withDump } from './dump.ts';
+import { compareDumps, measureDump } from './dump-comparison.ts';
+import { compareFacts, parseFactsComment } from './dump-facts.ts';
+import { askDatabase, type CommandRun, maxAnswerBytes } from './recipe-scripts.ts';
+import type { VolumeTask } from './volume-tasks.ts';
+
+interface Loaded extends CommandRun {
+  readonly volume: OrderedVolume;
+  readonly original: VolumeTask;
+  readonly copy: DumpTask;
+  /** The dump. */
+  readonly file: string;
+}
+
+/** Returns what was checked. @throws AppError `not-restorable` if the copy lacks something */
+export async function checkLoaded(loaded: Loaded): Promise<string[]> {
+  const { original, copy, file, signal } = loaded;
+  const { size } = await stat(file);
+  const end = await buffer(createReadStream(file, { start: Math.max(0, size - 2 * maxAnswerBytes) }));
+  const { facts, bytes } = parseFactsComment(end.toString('latin1'));
+  const { count, lacking } = compareFacts(facts, facts && (await askDatabase(copy, ['facts'], loaded)));
+  await requireNone(
+    copy,
+    lacking,
+    `the restored database differs from its source in ${counted(lacking.length, 'fact')}`,
+  );
+
+  // Nobody has chosen to give up the volume's other contents.
+  if (original.isImplied) {
+    const ofCopy = await readSettings(original, copy, loaded);
+    const ofOriginal = await readSettings(original, original, loaded);
+    const lost = ofOriginal.filter((line) => !ofCopy.includes(line));
+    await requireNone(copy, lost, 'the volume has settings or files that a dump does not hold');
+  }
+
+  const { isComplete, text } = compareDumps(
+    await measureDump(createReadStream(file, { signal, end: size - bytes - 1 })),
+    await withDump([copy], loaded, measureDump),
+  );
+  if (!isComplete) throw backupError('not-restorable', `the restore_command succeeded, but ${text}`);
+  return [
+    text,
+    count > 0
+      ? `it matches ${counted(count, 'fact')} of its source`
+      : 'the backup has no facts of its source to compare',
+  ];
+}
+
+/** Throws if there are differences. They name tables and files, so only the task's output has them. */
+async function requireNone({ task }: DumpTask, differences: readonly string[], what: string): Promise<void> {
+  if (differences.length === 0) return;
+  const lines = Buffer.from(`${differences.join('\n')}\n`, 'latin1').toString();
+  throw backupError('not-restorable', `${what}: ${await task.saveOutput('rehearsal', lines)}`);
+}

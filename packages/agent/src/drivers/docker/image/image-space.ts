@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: MPL-2.0
+// Keeps the load of an image from filling the daemon's disk.
+
+import { AppError, diskReserves, fileSystemUsage } from '#base';
+import { dataRootOf } from '../engine/data-root.ts';
+import type { EngineClient } from '../engine/engine-client.ts';
+
+const mib = (bytes: number): string => `${Math.ceil(bytes / 2 ** 20)} MiB`;
+
+/** @throws AppError if `bytes` don't fit into the daemon's data directory. One that the agent can't see passes. */
+export async function requireImageSpace(engine: EngineClient, bytes: number, what: string): Promise<void> {
+  const root = await dataRootOf(engine);
+  const disk = root && (await fileSystemUsage(root).catch(() => undefined));
+  if (!disk || bytes <= disk.available - Math.min(diskReserves(disk.size).restores, disk.available / 2))
+    return;
+  throw new AppError(
+    'unavailable',
+    `${what} needs at least ${mib(bytes)}, and the disk of ${root} has ${mib(disk.available)} free: free space there`,
+  );
+}

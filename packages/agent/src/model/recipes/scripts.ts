@@ -1,0 +1,21 @@
+// SPDX-License-Identifier: MPL-2.0
+// What a backup recipe consists of.
+
+/** Number of a table's rows that a fact counts. A dump tool leaves out whole tables, so more would only cost time. */
+export const countedRows = 1_000;
+
+/** The shell scripts of a recipe. */
+export interface RecipeScripts {
+  /** Precedes each other script, and fails unless the database is up. */
+  readonly connect: string;
+  /** Prints the data directory. Further lines are `timescaledb`, and `preloads` if it may have background workers. */
+  readonly probe: string;
+  readonly dump: string;
+  readonly restore: string;
+  /** Prints what a restore must bring back, as lines of `name|count|stamp`. A change of the object changes its line. */
+  readonly facts: string;
+  /** Prints a line for each thing that the volume at `$1` holds, but a dump does not. */
+  readonly settings: string;
+  /** Prints the SQL that gives the accounts their present passwords again, after another database's dump. */
+  readonly passwords: string;
+}

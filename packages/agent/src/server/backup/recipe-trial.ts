@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: MPL-2.0
+// Tries the recipe of a volume's image in a rehearsal. The volume is backed up as files until that succeeds.
+
+import { AppError } from '#base';
+import { labelOf, type Source } from '../volumes/sources.ts';
+import { dumpBetweenMigrations } from './dump-preemption.ts';
+import { NodeOrder, orderCall, orderedVolume, whileReconnecting } from './node-order.ts';
+import { type BackupRun, saveSource } from './operation.ts';
+
+/** Whether a volume may hold a database without a recipe. Only a successful backup shows which one. */
+export const needsRecipeTrial = ({ row, mode, mayImplyRecipe }: Source): boolean =>
+  mayImplyRecipe && mode === 'freeze' && Boolean(row.Database ?? row.Backoff);
+
+/** Has a volume's node dump its database and restore that on the side, and records the outcome. */
+export async function tryRecipe(run: BackupRun, { row, nodeId }: Source): Promise<void> {
+  const label = labelOf(row);
+  const order = {
+    NodeID: nodeId,
+    Action: 'try-recipe',
+    Mode: 'dump',
+    Volumes: [orderedVolume(row)],
+    Bytes: row.Backups[0]?.Bytes ?? 0,
+  };
+  const dump = async (signal: AbortSignal): Promise<void> => {
+    const call = orderCall({ ...run, signal }, label);
+    const [result] = await whileReconnecting(call, () => NodeOrder.carryOut(order, call));
+    if (!result?.Database) return;
+    await saveSource(run, row, { Database: result.Database, IsRecipeProven: true, RecipeObstacle: '' });
+    await run.log(
+      `From now on, ${label} is backed up with the recipe ${result.Database.Recipe}: ${result.Notes?.join('; ')}`,
+    );
+  };
+
+  try {
+    await dumpBetweenMigrations(run, { row, dump, onStarved: run.warn });
+  } catch (error) {
+    run.signal.throwIfAborted();
+    const RecipeObstacle = AppError.from(error).message;
+    await saveSource(run, row, { RecipeObstacle });
+    await run.log(
+      `The recipe for ${label} did not pass its rehearsal, so its files are backed up: ${RecipeObstacle}`,
+    );
+  }
+}

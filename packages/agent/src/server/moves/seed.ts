@@ -1,0 +1,142 @@
+// SPDX-License-Identifier: MPL-2.0
+// Gives a job's volumes the data in another job's backups, as from production to staging. Each is an ordinary restore.
+
+import { type BackupOperation, backupPermissions, type JobSeed } from '@serai/api';
+import { AppError, must } from '#base';
+import { backupBlockOf, isUseOf, type VolumeUse, volumeUses } from '#model';
+import { type RecordedBackup, type StateReader, type Tx, updateBackupSource } from '#state';
+import type { AccessGuard } from '../authz/guard.ts';
+import type { BackupContext } from '../backup/context.ts';
+import { isLoaderRunning } from '../backup/deferred-dump.ts';
+import { asBackupOperation } from '../backup/operation.ts';
+import { shrinksOf } from '../backup/records.ts';
+import type { Stamp } from '../core/stamp.ts';
+import { labelOf, type Source, sourceOf, volumeSources } from '../volumes/sources.ts';
+import { startRelocation } from './relocate.ts';
+import { findCopyable, requireReplaceable } from './requests.ts';
+
+/** A job's writing use of an existing volume. `place` is the same for the counterpart in a job from the same file. */
+interface Mount {
+  readonly place: string;
+  readonly use: VolumeUse;
+  readonly source: Source;
+}
+
+/** A volume to seed, and the one with its new data. */
+interface SeedPair {
+  readonly to: Mount;
+  readonly from: Source;
+}
+
+function mountsOf(state: StateReader, namespace: string, id: string): Mount[] {
+  const job = state.job(namespace, id);
+  if (!job)
+    throw new AppError('not-found', `namespace ${namespace} has no project or job ${JSON.stringify(id)}`);
+  const existing = volumeSources(state).filter(
+    ({ row, nodeId }) => row.Namespace === namespace && nodeId !== '',
+  );
+
+  const mounts: Mount[] = [];
+  for (const group of job.TaskGroups ?? [])
+    for (let index = 0; index < Math.max(1, group.Count); index++)
+      for (const use of volumeUses(job, group, `[${index}]`).filter(({ readOnly }) => !readOnly)) {
+        const [source, other] = existing.filter(({ row }) => isUseOf(use, row));
+        if (other)
+          throw new AppError(
+            'invalid',
+            `${labelOf(other.row)} exists on several nodes, so it cannot be copied`,
+          );
+        const place = JSON.stringify([group.Name, index, use.task.Name, use.targets[0] ?? use.label]);
+        // The other members of a replicated volume are rebuilt from the first.
+        if (source && !(source.row.ReplicaOf && index > 0)) mounts.push({ place, use, source });
+      }
+  return mounts;
+}
+
+/** Pairs the volumes that two jobs mount at the same place, and requires the permissions for both. */
+export function findSeedPairs(
+  state: StateReader,
+  guard: AccessGuard,
+  { Namespace, JobID, FromJobID, FromNamespace }: JobSeed & { readonly Namespace: string },
+): SeedPair[] {
+  for (const each of [Namespace, FromNamespace || Namespace])
+    guard.require(backupPermissions.replaceVolume, each);
+  const origins = mountsOf(state, FromNamespace || Namespace, FromJobID);
+
+  const pairs = new Map<string, SeedPair>();
+  for (const to of mountsOf(state, Namespace, JobID)) {
+    const { ID } = to.source.row;
+    const origin = origins.find(({ place }) => place === to.place)?.source;
+    const isShared = origins.some(({ source }) => source.row.ID === ID);
+    if (!origin || origin.mode === 'off' || isShared) continue;
+    requireReplaceable(guard, [to.source]);
+    pairs.set(ID, { to, from: findCopyable(state, guard, { VolumeID: origin.row.ID, Backup: '' }) });
+  }
+  if (pairs.size > 0) return [...pairs.values()];
+  throw new AppError(
+    'invalid',
+    `${JobID} has no volume of its own that the same service of ${FromJobID} has at the same path, with backups: start ${JobID} from the same file first`,
+  );
+}
+
+/** Returns the backup to copy. @throws AppError if it may be empty, or would bring its database's passwords along */
+function chooseSeed({ to, from }: SeedPair): RecordedBackup {
+  const { row } = from;
+  const [backup] = row.Backups;
+  const argument = `-namespace=${row.Namespace} ${row.ID.slice(0, 8)}`;
+  if (!backup)
+    throw new AppError('not-found', `${labelOf(row)} has no backup: run "serai backup run ${argument}"`);
+  if (shrinksOf(row).length > 0)
+    throw new AppError(
+      'conflict',
+      `${labelOf(row)} has shrunk sharply, so its newest backup may be empty: see "serai attention"`,
+    );
+
+  const isDatabase = [from, to.source].some((each) => each.row.Database || each.mode === 'dump');
+  if (backup.Mode === 'dump' || !isDatabase) return backup;
+  const advice =
+    from.mode === 'dump'
+      ? 'back it up while its database runs, with'
+      : `give it a recipe, or have that of its image tried with "serai backup verify -rehearse ${argument}". Then run`;
+  throw new AppError(
+    'conflict',
+    `the newest backup of ${labelOf(row)} has the files of a database, and with them its passwords: ${advice} "serai backup run ${argument}"`,
+  );
+}
+
+/** Lets the target's task load a dump with the source's recipe. @throws AppError unless a task runs that can load it */
+function prepareLoad(tx: Tx, { to: { source, use }, from }: SeedPair): void {
+  const { Database } = from.row;
+  const needsRecipe = !source.row.Database && backupBlockOf(use)?.Mode !== 'dump';
+  updateBackupSource(tx, source.row, needsRecipe && Database ? { Database } : {});
+  if (!isLoaderRunning(tx, sourceOf(tx, source.row).row))
+    throw new AppError(
+      'conflict',
+      `no task that can load a dump runs on ${labelOf(source.row)}: start its database, with the same backup settings as that of ${labelOf(from.row)}`,
+    );
+}
+
+/** Starts the restores, all or none. They run one after another, since their volumes may share a task. */
+export function startSeeding(
+  tx: Tx,
+  {
+    context,
+    guard,
+    pairs,
+  }: { readonly context: BackupContext; readonly guard: AccessGuard; readonly pairs: readonly SeedPair[] },
+  stamp: Stamp,
+): BackupOperation[] {
+  const lock = `seed/${stamp.uuid()}`;
+  return pairs.map((pair) => {
+    const backup = chooseSeed(pair);
+    if (backup.Mode === 'dump') prepareLoad(tx, pair);
+    const sources = [sourceOf(tx, pair.to.source.row)];
+    const copyOf = { id: pair.from.row.ID, lock };
+    const { ID } = startRelocation(
+      tx,
+      { context, sources, wanted: '', backup: backup.ID, copyOf, by: guard.caller },
+      stamp,
+    );
+    return asBackupOperation(must(tx.get('operations', ID), 'operation'));
+  });
+}

@@ -75,6 +75,7 @@ export const listedLimits: Readonly<Record<string, readonly string[]>> = {
     'backupStallTimeoutMs',
     'pausedStallTimeoutMs',
     'dumpStallTimeoutMs',
+    'recipeQuestionTimeoutMs',
     'loadStallTimeoutMs',
     'ownCommandTimeoutMs',
     'dumpTaskTimeoutMs',

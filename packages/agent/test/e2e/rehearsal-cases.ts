@@ -131,7 +131,7 @@ await eventually('MariaDB is up', waitTimeoutMs, () =>
   daemon.docker('exec', container('maria'), 'mariadb', '-S/tmp/socket', '-e', stock),
 );
 fs.mkdirSync(join(directory, 'target'));
-await machine.ok(`backup setup ${directory}/target`);
+await machine.ok(`backup setup -rehearse=0 ${directory}/target`);
 
 test('PostGIS, MariaDB and files restore, for those who may run jobs', async () => {
   const before = production();

@@ -45,7 +45,7 @@ if (isInDockerBox(import.meta.filename, ['dockerd', 'pg_ctlcluster']))
       );
     };
     const start = async (project: string): Promise<void> => {
-      await machine.ok(`compose -p ${project} up`, { env: { PASSWORD: `of-${project}` } });
+      await machine.ok(`compose -p ${project} up -wait=false`, { env: { PASSWORD: `of-${project}` } });
       const rows = `CREATE ROLE app LOGIN PASSWORD 'app-${project}'; CREATE TABLE orders AS SELECT text '${project}';
         GRANT SELECT ON orders TO app; CREATE ROLE only_${project} LOGIN PASSWORD 'word'`;
       await eventually('PostgreSQL is up', waitTimeoutMs, () => sql(project, `postgres:of-${project}`, rows));

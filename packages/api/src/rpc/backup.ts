@@ -179,6 +179,7 @@ export const BackupOrder = struct('BackupOrder', {
   NodeID: str,
   /**
    * `backup`. `load`: stage a dump, and pass it to its task on `commit`. `retire`: set aside a copy that was superseded.
+   * `seed`: like `load`, but the accounts keep their present passwords.
    * `discard`: delete a kept copy. `rehearse`: restore into a scratch directory. `try-recipe`: rehearse with a new dump
    * that is not stored. `measure`: return the size of what `copy` would send. Or one of the actions on a stage.
    */
@@ -193,8 +194,6 @@ export const BackupOrder = struct('BackupOrder', {
   Bytes: opt(int),
   /** Whether `status` must fail if `Bytes`, which were measured, do not fit. */
   MustFit: opt(bool),
-  /** Whether `load` gets another database's dump, so that the accounts keep their present passwords. */
-  KeepsPasswords: opt(bool),
   /** Whether `load` must fail if the running database is on another volume. */
   ProtectsOthers: opt(bool),
   /** The kept copy to read, create or delete. */

@@ -175,12 +175,17 @@ test('a dump or a load may be quiet for a while, but one that hangs is killed', 
   const { clock, task, steps, backUp, runners } = scene('dump', [], '', 'postgres');
   const stdout = new PassThrough();
   const session = await task.exec();
-  task.exec = async () => ({
+  const hanging = {
     ...session,
     stdout,
     kill: () => steps.push('kill'),
-    wait: () => new Promise(() => {}),
-  });
+    wait: () => new Promise<never>(() => {}),
+  };
+  // The first command asks for the database's facts.
+  task.exec = async () => {
+    task.exec = async () => hanging;
+    return assert.fail('no facts');
+  };
   const pass = async (minutes: number): Promise<void> => {
     await new Promise((resolve) => setImmediate(resolve));
     await clock.advance(minutes * 60_000);

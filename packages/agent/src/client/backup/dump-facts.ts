@@ -22,7 +22,10 @@ export function parseFactsComment(end: string): { readonly facts: string; readon
 }
 
 function countsOf(facts: string): Map<string, number> {
-  const matches = [...facts.matchAll(/^(.+)\|(\d+)\|[^|\n]*$/gm)];
+  const matches = facts
+    .split('\n')
+    .map((line) => /^(.+)\|(\d+)\|[^|]*$/s.exec(line))
+    .filter((match) => match !== null);
   return new Map(matches.map(([, name = '', count]) => [name, Number(count)]));
 }
 
@@ -31,7 +34,8 @@ export function compareFacts(
   source: string,
   restored: string,
 ): { readonly count: number; readonly lacking: string[] } {
-  const [wanted, found] = [countsOf(source), countsOf(restored)];
+  const wanted = countsOf(source);
+  const found = countsOf(restored);
   const lacking = [...wanted]
     .filter(([name, count]) => (found.get(name) ?? -1) < count)
     .map(

@@ -17,7 +17,7 @@ import { backUpVolumes, type LocatedVolume } from './back-up.ts';
 import { ChangeTracker } from './change-tracker.ts';
 import { describeDatabase, findDatabase } from './database.ts';
 import { downloadDump } from './download.ts';
-import { loadDump, restartWorkers } from './dump.ts';
+import { dumpingTask, loadDump, restartWorkers } from './dump.ts';
 import { unlessDiskFills } from './free-space.ts';
 import { keptPasswords } from './kept-passwords.ts';
 import { NodeVolumes } from './node-volumes.ts';
@@ -140,6 +140,7 @@ export class NodeBackups {
       case 'abandon':
         return await this.#stages.discard(session);
       case 'load':
+      case 'seed':
         await this.#load(session);
         return {};
       case 'retire':
@@ -200,7 +201,8 @@ export class NodeBackups {
       clock: this.#deps.clock,
       isDump: result.Mode === 'dump',
     };
-    const found = await findDatabase(this.#tasksOf(volume), search);
+    const tasks = this.#tasksOf(volume);
+    const found = search.isDump ? dumpingTask(tasks) : await findDatabase(tasks, search);
     const { misplaced, unsupported } = search.isDump ? await this.#recipeProblems(session) : {};
     return {
       ...result,
@@ -241,7 +243,7 @@ export class NodeBackups {
     await this.#store.withStaged(async (staged) => {
       const file = join(staged, 'dump');
       await this.#unlessDiskFills(session, () => downloadDump(this.#restic, session, file));
-      if (order.KeepsPasswords) {
+      if (order.Action === 'seed') {
         const stage = this.#store.stageDirectory(order.StageID);
         await appendFile(file, await keptPasswords(tasks(), stage, { clock, signal }));
       }

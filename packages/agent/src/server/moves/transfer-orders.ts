@@ -71,13 +71,9 @@ export class TransferOrders {
   async fetchDump(): Promise<NodeOrder> {
     // After the switch, a refusal would leave the dump without any way to be restored.
     const ProtectsOthers = this.#run.stored().Data.Phase !== 'switched';
-    const KeepsPasswords = Boolean(this.#run.args.CopyOf);
-    this.#dump ??= await this.#startOrder({
-      Action: 'load',
-      ProtectsOthers,
-      KeepsPasswords,
-      ...this.#backupFields(),
-    });
+    // A node that can't keep the passwords does not know this action.
+    const Action = this.#run.args.CopyOf ? 'seed' : 'load';
+    this.#dump ??= await this.#startOrder({ Action, ProtectsOthers, ...this.#backupFields() });
     await this.#dump.until('staged');
     return this.#dump;
   }
@@ -144,7 +140,10 @@ export class TransferOrders {
     // Only this node can finish what it may have begun.
     const awaitsReturn = Status === 'running' && Data.Phase === 'committing' && Replaces !== '';
     return NodeOrder.start(order, {
-      ...orderCall(this.#run, `${fields.Action === 'load' ? 'the dump of ' : ''}${labelOf(row)}`),
+      ...orderCall(
+        this.#run,
+        `${fields.Action === 'load' || fields.Action === 'seed' ? 'the dump of ' : ''}${labelOf(row)}`,
+      ),
       awaitsReturn,
     });
   }

@@ -10,6 +10,9 @@ import { resticError } from '../../../src/backup/restic-errors.ts';
 import { replicatedScene } from './replicated-scene.ts';
 import { database, Scene } from './scene.ts';
 
+/** For how long a volume's first rehearsal waits. */
+const settleMs = 300_000;
+
 test('rehearsals follow their schedule, let backups pass, and count only if they were carried out', async (t) => {
   const scene = await Scene.start(t);
   const [machine] = scene.machines;
@@ -30,7 +33,7 @@ test('rehearsals follow their schedule, let backups pass, and count only if they
   failWith(obstacle);
   await assert.rejects(scene.setUp({ RehearsalInterval: api.second }), /between 1h/);
   await scene.setUp({ RehearsalInterval: 3_600 * api.second, Interval: 0 });
-  await scene.pass(20_000);
+  await scene.pass(settleMs + 20_000);
   assert.deepEqual(
     [scene.orders('rehearse').length, await scene.attention()],
     [1, ['low backup-unrehearsed data']],
@@ -80,7 +83,7 @@ for (const policy of [{ Mode: 'freeze' }, { Mode: 'dump', DumpCommand: ['dump'],
     const open = () => openOperations(scene.cluster.state).map(({ Kind }) => Kind);
     scene.machines[0].hangs = ({ Action }) => (Action === 'rehearse' ? { Signal: 'staged' } : undefined);
     await scene.setUp({ RehearsalInterval: 3_600 * api.second, KeepLast: 1, KeepDaily: 0, KeepWeekly: 0 });
-    await scene.pass(10_000);
+    await scene.pass(settleMs + 10_000);
     const [order] = scene.orders('rehearse');
     const { Repository } = await scene.source(id);
     const isStored = () =>
@@ -188,7 +191,7 @@ test('damage that a scheduled rehearsal runs into is diagnosed, and fails the ne
     if (Action === 'rehearse') throw backupError('not-restorable', 'ciphertext verification failed');
   };
   await scene.setUp({ RehearsalInterval: 86_400 * api.second });
-  await scene.pass(20_000);
+  await scene.pass(settleMs + 20_000);
 
   assert.ok((await scene.attention()).includes('high backup-unverified data'));
   assert.match(await scene.errorsOf(scene.startBackup(id)), /Repair a damaged repository/);
@@ -240,7 +243,7 @@ for (const [sequel, expectedReads] of [
       if (Action === 'rehearse') throw backupError('not-restorable', 'it failed');
     };
     await scene.setUp({ RehearsalInterval: 3_600 * api.second });
-    await scene.pass(20_000);
+    await scene.pass(settleMs + 20_000);
     assert.match((await scene.source(id)).RehearsalError ?? '', /it failed/);
 
     isReachable = true;

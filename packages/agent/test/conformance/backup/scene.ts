@@ -101,6 +101,8 @@ export class Machine {
   rejectsDump = false;
   /** What it reports with each dump. */
   problem = '';
+  /** What it adds to each result, such as the database that it has found. */
+  findings: Partial<api.BackupOrderResult> = {};
   /** How many of the next orders do not reach it. */
   missedOrders = 0;
   /** The deletion of a volume waits for this. */
@@ -246,7 +248,7 @@ export class Machine {
     }
     if (['status', 'stage-kept', 'commit', 'unstage', 'abandon'].includes(order.Action))
       Object.assign(result, await this.#onStage(order, volume));
-    if (order.Action === 'load') {
+    if (order.Action === 'load' || order.Action === 'seed') {
       const dump = must(stored(), 'dump');
       yield { Signal: 'staged' };
       if ((await input.next()).value?.Signal !== 'commit') return;
@@ -260,6 +262,7 @@ export class Machine {
     const Results = [
       api.make(api.BackupOrderResult, {
         ...result,
+        ...this.findings,
         Bytes,
         Problem: this.problem,
         VolumeID: ID,

@@ -67,8 +67,8 @@ test("a volume's interval outlives its job, and a backup of the state follows ea
 
 test('a volume whose pause is too long is left alone for longer each time, until its policy changes', async (t) => {
   const { scene, cluster, machine } = await backedUp(t);
-  machine.before = async ({ Mode }) => {
-    if (Mode === 'freeze') throw backupError('pause-too-long', 'set a recipe');
+  machine.before = async ({ Action, Mode }) => {
+    if (Action === 'backup' && Mode === 'freeze') throw backupError('pause-too-long', 'set a recipe');
   };
   const attempts: number[] = [];
   for (const hours of [1, 5, 1, 11, 1]) {

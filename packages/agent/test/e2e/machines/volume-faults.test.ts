@@ -148,7 +148,9 @@ async function move(scene: Scene): Promise<void> {
 async function hangDump({ at, run, overview, source, tenant }: Scene): Promise<void> {
   writeFileSync(
     at('key'),
-    /serai-recovery-\w+/.exec(await run(`backup setup -first-backup=false ${at('target')}`))?.[0] ?? '',
+    /serai-recovery-\w+/.exec(
+      await run(`backup setup -first-backup=false -rehearse=0 ${at('target')}`),
+    )?.[0] ?? '',
   );
   await holds('the schedule backs up the other volume', async () =>
     Boolean((await source('default/data')).Backups?.length),

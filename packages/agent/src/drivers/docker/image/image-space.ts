@@ -9,6 +9,7 @@ const mib = (bytes: number): string => `${Math.ceil(bytes / 2 ** 20)} MiB`;
 
 /** @throws AppError if `bytes` don't fit into the daemon's data directory. One that the agent can't see passes. */
 export async function requireImageSpace(engine: EngineClient, bytes: number, what: string): Promise<void> {
+  if (bytes === 0) return;
   const root = await dataRootOf(engine);
   const disk = root && (await fileSystemUsage(root).catch(() => undefined));
   if (!disk || bytes <= disk.available - Math.min(diskReserves(disk.size).restores, disk.available / 2))

@@ -153,7 +153,8 @@ export const steps: Readonly<Record<string, Step>> = {
   backup: {
     what: 'a backup',
     most: { pause: 10, switchovers: 0 },
-    run: (cluster) => measure(cluster, () => cluster.operator('serai backup run')),
+    run: (cluster) =>
+      measure(cluster, () => cluster.operator('serai backup run && serai backup verify -rehearse postgres')),
   },
   update: {
     what: 'an update of the job',

@@ -1,0 +1,142 @@
+// SPDX-License-Identifier: MPL-2.0
+// The leader's side of proving a database's backups by default, and of seeding another job with them.
+
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import * as api from '@serai/api';
+import { backupError } from '#backup';
+import { dayMs, hourMs, must } from '#base';
+import { database, Scene } from './scene.ts';
+
+const Database = { Recipe: 'postgres', Task: database().TaskGroups?.[0]?.Tasks?.[0]?.Name ?? '' };
+
+/** Starts a database with an official image, and backups with the default settings. */
+async function production(t: TestContext, policy?: Partial<api.TaskBackup>) {
+  const scene = await Scene.start(t);
+  const [machine] = scene.machines;
+  const id = await scene.addVolume();
+  await scene.cluster.run(database(policy));
+  machine.findings = { Database, Basis: 'first image' };
+  await scene.setUp();
+  const after = async (ms: number): Promise<void> => {
+    scene.cluster.clock.set(ms);
+    await scene.pass(90_000);
+  };
+  const modes = async () => (await scene.source(id)).Backups?.map(({ Mode }) => Mode);
+  return { scene, machine, id, after, modes };
+}
+
+test('by default, the first backup is rehearsed, then the first with another image, and then one a week', async (t) => {
+  const { scene, machine, after } = await production(t, { Mode: 'dump', Recipe: 'postgres' });
+  const counts: number[] = [];
+  for (const [Basis, waitMs] of [
+    ['a', 0],
+    ['a', 0],
+    ['b', 0],
+    ['b', 6 * dayMs],
+    ['b', dayMs],
+  ] as const) {
+    machine.findings = { Basis };
+    await scene.backUp();
+    await after(waitMs + 300_000);
+    counts.push(scene.orders('rehearse').length);
+  }
+  assert.deepEqual(counts, [1, 1, 2, 2, 3]);
+
+  await scene.setUp({ RehearsalInterval: 0 });
+  await scene.setUp({ KeepLast: 5 });
+  await after(8 * dayMs);
+  assert.equal(scene.orders('rehearse').length, 3);
+});
+
+test("an image's recipe is used only while it works, and all backups restore", async (t) => {
+  const { scene, machine, id, after, modes } = await production(t);
+  const failing = (action: string, fault: 'dump-failed' | 'not-restorable'): void => {
+    machine.before = async ({ Action, Mode }) => {
+      if (Action === action && Mode === 'dump') throw backupError(fault, 'it lacks a table');
+    };
+  };
+  failing('try-recipe', 'not-restorable');
+  await scene.backUp();
+  await after(300_000);
+  await scene.backUp();
+  assert.match((await scene.source(id)).RecipeObstacle ?? '', /lacks a table/);
+
+  failing('backup', 'dump-failed');
+  await scene.errorsOf(scene.cluster.call(api.Backup_Rehearse, {}));
+  assert.equal((await scene.source(id)).Mode, 'dump');
+  await scene.backUp();
+  assert.deepEqual(await modes(), ['freeze', 'freeze', 'freeze']);
+
+  failing('rehearse', 'not-restorable');
+  await scene.errorsOf(scene.cluster.call(api.Backup_Rehearse, {}));
+  await scene.backUp();
+  await scene.errorsOf(scene.cluster.call(api.Backup_Rehearse, {}));
+  const { Mode, Backups } = await scene.source(id);
+  assert.deepEqual([Mode, await scene.attention()], ['freeze', ['high backup-unrestorable data']]);
+
+  await scene.restore(id, Backups?.[0]?.ID);
+  assert.equal(machine.disk.get(id), 'loaded rows');
+  await scene.restore(id, Backups?.[1]?.ID);
+  assert.equal(machine.disk.get(id), 'rows');
+});
+
+test('a database that is too busy for a backup of its files gets its recipe', async (t) => {
+  const { machine, after, modes } = await production(t);
+  machine.before = async ({ Action, Mode }) => {
+    if (Action === 'backup' && Mode === 'freeze') throw backupError('pause-too-long', 'set a recipe');
+  };
+  for (const ms of [hourMs, 300_000, hourMs]) await after(ms);
+  assert.deepEqual(await modes(), ['dump']);
+});
+
+test('a backup block keeps the recipe of the image away', async (t) => {
+  const { scene, after } = await production(t, { Mode: 'freeze' });
+  await scene.backUp();
+  await after(300_000);
+  assert.deepEqual([scene.orders('rehearse').length, scene.orders('try-recipe')], [1, []]);
+});
+
+test('a seed loads the dump of the same mount, and a failed one leaves the data from before', async (t) => {
+  const { scene, machine, id } = await production(t, { Mode: 'dump', Recipe: 'postgres' });
+  const staging = await scene.addVolume('staging');
+  machine.disk.set(staging, 'test rows');
+  const job = database({ Mode: 'off' });
+  const group = must(job.TaskGroups?.[0], 'group');
+  const Volumes = { data: api.make(api.VolumeRequest, { Name: 'data', Type: 'host', Source: 'staging' }) };
+  await scene.cluster.run({ ...job, ID: 'staging', TaskGroups: [{ ...group, Volumes }] });
+  const seed = async (JobID = 'staging'): Promise<string> => {
+    const { Operations } = await scene.cluster.call(api.Backup_Seed, {
+      Seed: { JobID, FromJobID: 'db', FromNamespace: '' },
+    });
+    return await scene.errorsOf(Promise.resolve({ Operation: must(Operations?.[0], 'restore') }));
+  };
+  await assert.rejects(seed(), /has no backup/);
+  await scene.backUp();
+  await assert.rejects(seed('db'), /has no volume of its own/);
+
+  machine.rejectsDump = true;
+  assert.match(await seed(), /restore_command failed/);
+  assert.equal(machine.disk.get(staging), 'test rows');
+
+  machine.rejectsDump = false;
+  await scene.pass(10_000);
+  assert.equal(await seed(), '');
+  assert.deepEqual([machine.disk.get(staging), machine.disk.get(id)], ['loaded rows', 'rows']);
+  assert.deepEqual(scene.orders('load'), []);
+  await scene.restore(staging, (await scene.source(staging)).Copies?.[0]?.ID);
+  assert.equal(machine.disk.get(staging), 'test rows');
+});
+
+test('a move has its destination check the measured size before anything is copied', async (t) => {
+  const { scene, id } = await production(t);
+  const [, destination] = scene.machines;
+  destination.before = async ({ MustFit, Bytes }) => {
+    if (MustFit && Bytes === 'rows'.length) throw backupError('disk-full', 'the data does not fit');
+  };
+  const move = scene.cluster.call(api.Backup_MoveVolume, {
+    Move: { VolumeID: id, Node: destination.node.id },
+  });
+  assert.match(await scene.errorsOf(move), /does not fit/);
+  assert.deepEqual(scene.orders('copy'), []);
+});

@@ -173,7 +173,8 @@ for (const [name, { read, obstacle }] of databases)
 
     const before = sql(name, read);
     await machine.ok(`backup run ${volume}`);
-    assert.equal(/ dump /.test(await machine.ok(`backup list ${volume}`)), !obstacle);
+    const [newest] = (await sources()).find(({ Name }) => Name.endsWith(volume))?.Backups ?? [];
+    assert.equal(newest?.Mode, obstacle ? 'freeze' : 'dump');
     await machine.ok(`volume restore -yes ${volume}`);
     assert.equal(await eventually(`${name} is up`, waitTimeoutMs, () => sql(name, read)), before);
   });

@@ -5,6 +5,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
+import { skipUnlessNightly } from '#testing';
 import { isInDockerBox } from '../integration/docker/docker-box.ts';
 import { restic } from './stage/backup-targets.ts';
 import { ComposeMachine } from './stage/compose-machine.ts';
@@ -72,6 +73,7 @@ if (isInDockerBox(import.meta.filename, ['dockerd', 'pg_ctlcluster']))
     for (const login of ['postgres:of-shop', 'app:app-shop', 'only_shop:word'])
       assert.throws(() => sql('staging', login, 'SELECT 1'), /password authentication failed/);
 
+    if (skipUnlessNightly()) return;
     await machine.ok(undo);
     assert.equal(sql('staging', 'app:app-staging', 'TABLE orders'), 'staging');
   });

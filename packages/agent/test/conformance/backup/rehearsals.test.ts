@@ -55,11 +55,16 @@ test('rehearsals follow their schedule, let backups pass, and count only if they
   assert.deepEqual([LastRestore?.Backup, await scene.attention()], [Backups?.[1]?.ID, []]);
 });
 
-test('the backup of a replicated volume names no member', async (t) => {
+test('the backup of a replicated volume names no member, and its dump is rehearsed', async (t) => {
   const { scene, cluster } = await replicatedScene(t);
   const started = scene.startBackup(...cluster.state.hostVolumesOf('default').map(({ ID }) => ID));
   assert.match((await started).Operation.Subject, /^volume \w+$/);
   assert.equal(await scene.errorsOf(started), '');
+
+  for (const machine of scene.machines) machine.findings = { Mode: 'dump' };
+  await scene.backUp();
+  assert.equal(await scene.errorsOf(cluster.call(api.Backup_Rehearse, {})), '');
+  assert.equal(scene.orders('rehearse').at(-1)?.Mode, 'dump');
 });
 
 async function backedUp(t: TestContext, policy?: Partial<api.TaskBackup>) {

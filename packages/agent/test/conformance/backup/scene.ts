@@ -262,11 +262,11 @@ export class Machine {
     const Results = [
       api.make(api.BackupOrderResult, {
         ...result,
-        ...this.findings,
         Bytes,
         Problem: this.problem,
         VolumeID: ID,
         Mode: order.Mode,
+        ...this.findings,
       }),
     ];
     yield { Signal: 'done', Results };

@@ -133,6 +133,7 @@ const actionsOfKind: Readonly<Record<string, readonly Action[]>> = {
   backup: ['backup'],
   'backup-run': ['backup'],
   'backup-check': ['backup'],
+  'backup-rehearsal': ['backup'],
   'volume-restore': ['restore', 'failover'],
   'volume-move': ['move'],
   'volume-cleanup': ['move'],
@@ -146,7 +147,7 @@ export function actionsBehind(step: Step, { Kind, Namespace, Starter }: Operatio
   const taken = step.actions.filter(
     ({ action, namespace }) => names.includes(action) && [namespace, ''].includes(Namespace),
   );
-  const isScheduled = Kind === 'backup' && !Starter;
+  const isScheduled = (Kind === 'backup' || Kind === 'backup-rehearsal') && !Starter;
   if (taken.length > 0 && !isScheduled) return taken;
   return names.slice(0, 1).map((action) => ({ action, namespace: Namespace }));
 }

@@ -67,6 +67,8 @@ export class Volumes {
       retire: () => void this.#retire(session, agent),
       discard: () => void this.kept.delete(CopyID),
       status: () => ({}),
+      measure: () => ({}),
+      rehearse: () => ({}),
     };
     const run = orders[Action];
     if (!run) throw new TypeError(`the simulation lacks the order ${Action}`);

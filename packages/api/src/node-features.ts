@@ -16,6 +16,10 @@ const attributes = {
   keptContainers: 'driver.docker.keeps_containers',
   /** Has Docker create the network namespaces of groups, so that their containers last only as long as an allocation. */
   dockerNamespaces: 'driver.docker.creates_namespaces',
+  /** Enforces outbound rules. It needs root and nftables. */
+  egressRules: 'serai.egress_rules',
+  /** Also enforces them for tasks on the host's network, which needs cgroup matching. */
+  hostEgressRules: 'serai.egress_rules.host',
   /** Lets Docker tasks mount the host's time zone files. */
   timeZoneMounts: 'driver.docker.volumes.time_zone',
 } as const;

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // Constant values that only the previous release reads, during an upgrade or after going back to it. Without them, it
 // takes this release for an older one. Delete them with the next release, as well as the route `project.defaults`,
-// `IgnoredJobs` of an apply, `Pinned` of a backup source, and `ExtendedRoutes` of an ingress view.
+// `IgnoredJobs` of an apply, `Pinned` of a backup source, `ExtendedRoutes` of an ingress view, and `HostPort` of the
+// cluster network's entries.
 
 /** What this release sends or stores only for the previous one. */
 export const forPreviousRelease = {

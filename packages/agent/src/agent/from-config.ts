@@ -192,6 +192,7 @@ function serverOptions(
     name: config.name,
     serverId: '',
     rpcBind: { host: config.bind.rpc, port: config.ports.rpc },
+    agentPorts: [config.ports.rpc, config.ports.serf, server.state.peerPort],
     rpcAdvertise: hostPort(config.advertised.rpc, config.ports.rpc),
     serfAdvertise: hostPort(config.advertised.serf, config.ports.serf),
     httpPort: hostPort(config.advertised.http, config.ports.http).port,

@@ -3,7 +3,7 @@
 // URLs, archives and limits. Must not know about jobs, tasks or an artifact's final destination.
 
 export * from './downloader.ts';
-export { addressCheck } from './fetch/denied-addresses.ts';
+export { addressCheck, findEngineNetworks } from './fetch/denied-addresses.ts';
 export { symlinkStaysInside } from './fetch/links.ts';
 export { type FetchLimits, fetchCommitName, fetchResultName } from './protocol.ts';
 export { redactedSource } from './source/detect.ts';

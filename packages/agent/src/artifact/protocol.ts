@@ -75,4 +75,13 @@ export interface Confinement {
   readonly taskNetworks: readonly string[];
   /** The addresses of the cluster's nodes, whose firewalls admit connections from each other. */
   readonly nodeAddresses: readonly string[];
+  /** The outbound rules of the job's namespace for all other addresses. The first that matches decides. */
+  readonly outbound?: {
+    readonly namespace: string;
+    readonly rules: readonly {
+      readonly networks: readonly string[];
+      readonly ports?: readonly (readonly [number, number])[];
+      readonly isAllowed: boolean;
+    }[];
+  };
 }

@@ -320,6 +320,7 @@ export const commandList: Readonly<Record<string, Group | string | readonly [str
   namespace: group('Interact with namespaces', () => import('./commands/namespace/namespace.ts')),
   'namespace apply': ['Create or update a namespace', () => import('./commands/namespace/apply.ts')],
   'namespace delete': 'Delete a namespace',
+  'namespace egress': ["Show or change where a namespace's tasks may connect", () => import('./commands/namespace/egress.ts')],
   'namespace inspect': 'Show a namespace as JSON',
   'namespace list': 'List the namespaces',
   'namespace status': 'Show a namespace',

@@ -55,6 +55,7 @@ export interface AllocsParts
   readonly untilListed: (signal: AbortSignal) => Promise<void>;
   readonly networks: ClientNetworks['networks'];
   readonly guests: Guests | undefined;
+  readonly outbound: ClientNetworks['outbound'];
   readonly mesh: NodeMesh;
   readonly images: NodeImages;
   readonly taskApi: TaskApi | undefined;
@@ -124,6 +125,7 @@ export function buildAllocs(
         slots: new KeyedSemaphore({ total: maxChecksAtOnce, perKey: maxChecksPerNamespace }),
         catalog,
         consul: deps.consul?.services,
+        egressOf: (allocId) => parts.outbound?.egress.of(allocId),
         drain: callerDrain(options, deps, parts),
       },
     },

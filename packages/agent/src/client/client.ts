@@ -144,6 +144,9 @@ export class Client {
     await this.#network.networks?.load();
     this.#lifecycle.onStop('node addresses', async () => this.#network.nodeAddresses?.stop());
     await this.#network.cluster?.start();
+    const { outbound } = this.#network;
+    await outbound?.start();
+    this.#lifecycle.onStop('outbound rules', async () => outbound?.stop({ isLeaving: this.#endsTasks }));
     this.#lifecycle.onStop('cluster network', async () =>
       this.#network.cluster?.stop({ isLeaving: this.#endsTasks }),
     );
@@ -154,9 +157,10 @@ export class Client {
     await parts.allocs.restore();
     await this.#lifecycle.start('task logs', parts.logs);
     this.#lifecycle.onStop('allocations', () => this.#stopAllocs(parts));
-    const guests = this.#network.cluster?.guests;
-    await guests?.retain((allocId) => parts.allocs.isAlive(allocId)).catch(() => {});
-    this.#lifecycle.onStop('guests', async () => guests?.close());
+    for (const known of [this.#network.cluster?.guests, outbound?.egress]) {
+      await known?.retain((allocId) => parts.allocs.isAlive(allocId)).catch(() => {});
+      this.#lifecycle.onStop('rules of tasks', async () => known?.close());
+    }
     await this.#lifecycle.start('alloc sync', parts.sync);
     await this.#lifecycle.start('service sync', parts.services);
     await this.#lifecycle.start('node events', parts.events);
@@ -427,6 +431,7 @@ export class Client {
       driverAllowed: this.#driverAllowed,
       host: this.#host,
       guests: this.#network.cluster?.guests,
+      outbound: this.#network.outbound,
       networks: this.#network.networks,
       mesh: this.#mesh,
       images: this.images,

@@ -185,6 +185,8 @@ export interface ClientDependencies {
   readonly serveTask?: (socket: Socket, api: 'nomad' | 'consul') => void;
   /** Returns the address of the catalog's plain HTTP API on the host's network, if it has one. */
   readonly catalogAddress?: () => string | undefined;
+  /** The ports of the catalog's HTTP API and DNS server, which outbound rules leave open. */
+  readonly catalogPorts?: readonly number[];
   /** The server's ID, on an agent that is also a server. */
   readonly serverId?: string;
   /** Issues an introduction token, on an agent that is also a server. */

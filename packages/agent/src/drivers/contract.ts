@@ -77,6 +77,8 @@ export interface TaskSetup {
   readonly devices: readonly string[];
   /** The group's network namespace. Null for the host network. */
   readonly network: NetworkNamespace | null;
+  /** For a container on its engine's default network: the MAC address by which outbound rules recognize it. */
+  readonly macAddress?: string;
 }
 
 /** Where a container occupies a file system outside its allocation's directory. */
@@ -128,6 +130,8 @@ export interface NetworkNamespace {
  */
 export interface DriverNetwork {
   readonly address: string;
+  /** The interface's MAC address and all its IP addresses, if the driver knows them. */
+  readonly link?: { readonly mac: string; readonly addresses: readonly string[] };
   /** Whether services advertise this address by default. */
   readonly advertised: boolean;
   /** Port numbers by label, for ports from the driver's own configuration. */

@@ -4,8 +4,10 @@
 import {
   DecodeError,
   decode,
+  EgressGrant,
   Namespace,
   NamespaceCapabilities,
+  NamespaceEgress,
   NamespaceNodePoolConfiguration,
   NodePool,
   NodePoolSchedulerConfiguration,
@@ -72,12 +74,21 @@ const capabilitiesSpec: BlockSpec = blockSpec(NamespaceCapabilities, {
 const poolRulesSpec: BlockSpec = blockSpec(NamespaceNodePoolConfiguration, {
   attributes: { default: 'Default', allowed: 'Allowed', denied: 'Denied' },
 });
+const grantSpec: BlockSpec = blockSpec(EgressGrant, {
+  required: ['to'],
+  attributes: { to: 'To', ports: 'Ports' },
+});
+const egressSpec: BlockSpec = blockSpec(NamespaceEgress, {
+  attributes: { internet: 'Internet', confined_only: 'ConfinedOnly' },
+  blocks: { allow: many('Allow', () => grantSpec) },
+});
 const namespaceSpec: BlockSpec = blockSpec(Namespace, {
   required: ['name'],
   attributes: { name: 'Name', description: 'Description', quota: 'Quota' },
   maps: { meta: 'Meta' },
   blocks: {
     capabilities: one('Capabilities', () => capabilitiesSpec),
+    egress: one('Egress', () => egressSpec),
     node_pool_config: one('NodePoolConfiguration', () => poolRulesSpec),
   },
 });

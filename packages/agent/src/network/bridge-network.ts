@@ -71,7 +71,7 @@ export async function configureBridgeFiltering(
 }
 
 /** Loads br_netfilter if needed, without enabling it for other bridges. */
-async function canFilterFrames({ exists, run, set }: NetworkHost): Promise<boolean> {
+export async function canFilterFrames({ exists, run, set }: NetworkHost): Promise<boolean> {
   const families = ['iptables', 'ip6tables', 'arptables'];
   if (await exists(`${frameRules}-iptables`)) return true;
   await run({ file: 'modprobe', args: ['br_netfilter'] }).catch(() => {});

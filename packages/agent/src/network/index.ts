@@ -14,6 +14,9 @@ export { mayConnect, type NetworkCaller, planNames, zonesOf } from './cluster/po
 export { isTunnelPortBlocked } from './cluster/probe.ts';
 export { NetworkView } from './cluster/view.ts';
 export { tryTunnel } from './cluster/wireguard.ts';
+export { macAddressOf } from './cni/attachment-result.ts';
+export { type AllocEgress, NodeEgress } from './egress/node-egress.ts';
+export type { EgressSource } from './egress/senders.ts';
 export { listFirewall } from './firewall/firewall.ts';
 export * from './firewall/host-firewall.ts';
 export { runHostCommand } from './host-command.ts';
@@ -23,5 +26,5 @@ export * from './network-detector.ts';
 export { type NetworkHost, networkHost } from './network-host.ts';
 export type { FirewallStatus, HostNetworkUse, NodeAddressFeed } from './node-firewall.ts';
 export * from './nomad-networks.ts';
-export type { TaskNetworkFiles } from './task-files.ts';
+export { hostResolvers, type TaskNetworkFiles } from './task-files.ts';
 export { tryConnection } from './trial/trial.ts';

@@ -10,10 +10,22 @@ export const nftChain = (name: string, hook: string, rules: readonly string[]): 
   { hook, rules },
 ];
 
+/** A set of an nftables table. One whose type has a colon is a map, and its elements are `key : value`. */
+export interface NftSet {
+  readonly type: string;
+  readonly elements: readonly string[];
+  /** Further statements of its declaration, such as `flags interval;`. */
+  readonly options?: string;
+  /**
+   * `refill` flushes it for each change, since nft can't delete an element whose cgroup is gone. `keep` never removes an
+   * element, not even one that a rule or an earlier agent has added.
+   */
+  readonly onChange?: 'refill' | 'keep';
+}
+
 /** The named sets and chains of an nftables table. */
 export interface NftTable {
-  /** A set whose type has a colon is a map, and its elements are `key : value`. */
-  readonly sets: ReadonlyMap<string, { readonly type: string; readonly elements: readonly string[] }>;
+  readonly sets: ReadonlyMap<string, NftSet>;
   readonly chains: ReadonlyMap<string, NftChain[1]>;
 }
 
@@ -21,6 +33,19 @@ const empty: NftTable = { sets: new Map(), chains: new Map() };
 
 /** Returns the script that removes a table if it exists. */
 export const nftRemoval = (table: string): string => `add table ${table}\ndelete table ${table}\n`;
+
+const kindOf = ({ type }: NftSet): string => (type.includes(':') ? 'map' : 'set');
+
+function elementChanges(name: string, before: readonly string[] | undefined, set: NftSet): string[] {
+  const has = new Set(before);
+  const needs = new Set(set.elements);
+  const add = (added: ReadonlySet<string>): string[] =>
+    added.size > 0 ? [`add element ${name} { ${[...added].join(', ')} }`] : [];
+  const gone = [...has.difference(needs)].map((element) => element.split(' : ')[0]);
+  if (gone.length === 0 || set.onChange === 'keep') return add(needs.difference(has));
+  if (set.onChange === 'refill') return [`flush ${kindOf(set)} ${name}`, ...add(needs)];
+  return [`delete element ${name} { ${gone.join(', ')} }`, ...add(needs.difference(has))];
+}
 
 /**
  * Returns the script that changes a table from `before` to `after` in one transaction, or '' if they are equal. Without
@@ -33,15 +58,11 @@ export function nftChanges(table: string, before: NftTable | undefined, after: N
   const elements: string[] = [];
   const flush: string[] = [];
   const remove: string[] = [];
-  for (const [name, { type, elements: wanted }] of after.sets) {
+  for (const [name, set] of after.sets) {
     const known = old.sets.get(name);
-    if (!known) declare.push(`add ${type.includes(':') ? 'map' : 'set'} ${table} ${name} { type ${type}; }`);
-    const has = new Set(known?.elements);
-    const needs = new Set(wanted);
-    const gone = [...has.difference(needs)].map((element) => element.split(' : ')[0]);
-    const added = [...needs.difference(has)];
-    if (gone.length > 0) elements.push(`delete element ${table} ${name} { ${gone.join(', ')} }`);
-    if (added.length > 0) elements.push(`add element ${table} ${name} { ${added.join(', ')} }`);
+    const declaration = `type ${set.type};${set.options ? ` ${set.options}` : ''}`;
+    if (!known) declare.push(`add ${kindOf(set)} ${table} ${name} { ${declaration} }`);
+    elements.push(...elementChanges(`${table} ${name}`, known?.elements, set));
   }
   for (const [name, { hook, rules: wanted }] of after.chains) {
     const known = old.chains.get(name);
@@ -76,7 +97,8 @@ export function nftRefill(table: string, listing: string, after: NftTable): stri
   const chains = new Map(empty.chains);
   let flush = `add table ${table}\nflush table ${table}\n`;
   for (const [, kind, name = ''] of listing.matchAll(/^\t(set|map|chain) (\S+) \{/gm)) {
-    if (kind !== 'chain') flush += `flush ${kind} ${table} ${name}\n`;
+    if (kind !== 'chain' && after.sets.get(name)?.onChange !== 'keep')
+      flush += `flush ${kind} ${table} ${name}\n`;
     if (kind !== 'chain' && !after.sets.has(name)) sets.set(name, { type: '', elements: [] });
     if (kind === 'chain' && !after.chains.has(name)) chains.set(name, { rules: [] });
   }

@@ -12,11 +12,14 @@ export const nftCommand = (input: string): HostCommand => ({ file: 'nft', args: 
 export class HostNftTable {
   readonly #run: RunHostCommand;
   readonly #name: string;
+  readonly #isTerse: boolean;
   #applied: NftTable | undefined;
   /** Each chain as it was first listed after its last change. nft rewords rules, so they can't be compared with the input. */
   readonly #listedChains = new Map<string, string>();
 
-  constructor(run: RunHostCommand, name: string) {
+  /** With `isTerse`, the elements of sets are not read back, so they may change. */
+  constructor(run: RunHostCommand, name: string, { isTerse = false } = {}) {
+    this.#isTerse = isTerse;
     this.#run = run;
     this.#name = name;
   }
@@ -51,13 +54,15 @@ export class HostNftTable {
 
   /** Returns '' if the table is missing or can't be listed. */
   async #list(): Promise<string> {
-    const { exitCode, stdout } = await this.#run({ file: 'nft', args: [`list table ${this.#name}`] });
+    const args = [...(this.#isTerse ? ['--terse'] : []), `list table ${this.#name}`];
+    const { exitCode, stdout } = await this.#run({ file: 'nft', args });
     return exitCode === 0 ? stdout : '';
   }
 
   /** Whether a listing of this table shows what was last applied. */
   matches(listing: string): boolean {
-    if (!this.#applied || !isTableListed(this.#applied, listing)) return false;
+    const expected = this.#applied && this.#isTerse ? { ...this.#applied, sets: new Map() } : this.#applied;
+    if (!expected || !isTableListed(expected, listing)) return false;
     return [...listing.matchAll(/^\tchain (\S+)\s(?:(?!^\tchain ).)*?^\t\}/gms)].every(
       ([listed, name = '']) => {
         if (!this.#listedChains.has(name)) this.#listedChains.set(name, listed);

@@ -2,6 +2,7 @@
 // Writes /etc/hosts and /etc/resolv.conf for tasks that don't use the host's.
 
 import { writeFile } from 'node:fs/promises';
+import { isIP } from 'node:net';
 import { join } from 'node:path';
 import type { AllocNetworkStatus, DNSConfig } from '@serai/api';
 import { hostsFile } from './names/hosts-file.ts';
@@ -75,4 +76,11 @@ function firstOf(group: DNSConfig | null, network: DNSConfig | null | undefined)
   const part = (key: keyof DNSConfig): DNSConfig[typeof key] =>
     group?.[key]?.length ? group[key] : (network?.[key] ?? null);
   return { Servers: part('Servers'), Searches: part('Searches'), Options: part('Options') };
+}
+
+/** Returns the DNS servers that tasks get from the host. */
+export async function hostResolvers(machine: Pick<NetworkHost, 'read'>): Promise<string[]> {
+  const files = await Promise.all(['/etc/resolv.conf', upstreamServers].map((path) => machine.read(path)));
+  const servers = files.join('\n').matchAll(/^[ \t]*nameserver\s+([\da-f.:]+)/gim);
+  return Array.from(servers, ([, address = '']) => address).filter((address) => isIP(address) !== 0);
 }

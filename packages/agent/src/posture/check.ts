@@ -77,6 +77,8 @@ export interface ClusterFacts {
   }[];
   /** The unfinished jobs that the current rules of their namespace would reject. */
   readonly deniedJobs?: readonly Readonly<Record<'job' | 'namespace' | 'reason', string>>[];
+  /** The jobs that must obey outbound rules, and have an allocation for which they are not enforced. */
+  readonly unenforcedEgress?: readonly Readonly<Record<'job' | 'namespace' | 'node' | 'reason', string>>[];
   /** The stopped allocations that a shutdown delay or a poststop task keeps running. */
   readonly lingeringAllocs?: readonly LingeringAlloc[];
   /** The unfinished allocations on a node outside their job's node pool. */

@@ -9,7 +9,7 @@ import type { SchedulerDeps } from './contract.ts';
 import { unmetDependency } from './dependencies.ts';
 import { csiRule } from './feasible/csi-volumes.ts';
 import { Eligibility } from './feasible/eligibility.ts';
-import { groupChecks } from './feasible/group-checks.ts';
+import { type GroupChecks, groupChecks } from './feasible/group-checks.ts';
 import {
   createdVolumeRule,
   hostVolumeError,
@@ -191,6 +191,11 @@ export class Placer {
     return this.#waits.get(group);
   }
 
+  /** Returns the checks that a node must pass to get a new allocation of a group. */
+  checksFor(job: Job, group: TaskGroup): GroupChecks {
+    return groupChecks(job, group, { namespace: this.#options.state.namespace?.(job.Namespace) });
+  }
+
   /** Why a node can't keep running the group; undefined when its attributes will do. Free resources are not looked at. */
   refuse(node: Node, job: Job, group: TaskGroup): string | undefined {
     const row = this.fleet.rowOf(node.ID);
@@ -327,7 +332,7 @@ export class Placer {
         fit,
         filter: this.eligibility.filterFor(
           { version: job.Version, group: group.Name },
-          groupChecks(job, group),
+          this.checksFor(job, group),
         ),
         candidates: this.candidatesOf(job),
         algorithm: settingsFor(this.#options.state, job).algorithm,

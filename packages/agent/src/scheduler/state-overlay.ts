@@ -9,6 +9,7 @@ type Lookups = Omit<StateView, 'index' | 'changedNodesSince'>;
 const lookups: Readonly<Record<keyof Lookups, true>> = {
   nodes: true,
   node: true,
+  namespace: true,
   nodePool: true,
   allocsByNode: true,
   nodeAllocs: true,

@@ -50,6 +50,7 @@ import { authenticateWorkload } from './keyring/workload-identities.ts';
 import { Leader } from './leader/leader.ts';
 import type { WorkerPool } from './leader/workers.ts';
 import { MeshReports } from './mesh/reports.ts';
+import { DenialReports } from './network/denial-reports.ts';
 import { NetworkFeed } from './network/feed.ts';
 import { Heartbeats } from './nodes/heartbeats.ts';
 import { awaitsItsNode } from './nodes/lost-allocs.ts';
@@ -317,6 +318,7 @@ export class Server {
     return {
       conditions,
       taskAddresses: new Map(),
+      denialReports: new DenialReports(clock),
       aclReplication: { failure: undefined },
       oldCopy: new OldCopy(servers, shared),
       selfCheck: new SelfCheck(shared),

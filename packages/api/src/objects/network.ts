@@ -67,7 +67,7 @@ export const NetworkName = struct('NetworkName', {
 });
 export interface NetworkName extends Static<typeof NetworkName> {}
 
-/** The host port of a service outside the cluster network, which tasks of its namespace may reach. */
+/** The host port of a service outside the cluster network, which tasks of its namespace may reach. Only the previous release reads it. */
 export const NetworkHostPort = struct('NetworkHostPort', { Namespace: str, Address: str, Port: int });
 export interface NetworkHostPort extends Static<typeof NetworkHostPort> {}
 

@@ -18,6 +18,7 @@ import {
   uint,
 } from '../schema.ts';
 import { CSIInfo } from './csi-plugin.ts';
+import { NamespaceEgress } from './egress.ts';
 import { NetworkResource, Resources } from './job.ts';
 
 /** One IP address of a node's network interface. Alias is the name of the host network that it belongs to. */
@@ -279,6 +280,8 @@ export const Namespace = struct('Namespace', {
   Quota: str,
   Capabilities: ptr(NamespaceCapabilities),
   NodePoolConfiguration: ptr(NamespaceNodePoolConfiguration),
+  /** Its outbound rules. Kept if a change omits it. */
+  Egress: opt(ptr(NamespaceEgress)),
   /** Its entry in the region's `ExemptNamespaces`. Only in the response that reads one namespace. */
   ExemptFrom: opt(str),
   Meta: map(str),

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 
+import { EgressDenial } from '../objects/egress.ts';
 import { NetworkExplanation, NetworkSettingsChange, NetworkStatus } from '../objects/network.ts';
-import { Network_Configure, Network_Explain, Network_Status } from '../rpc/network.ts';
+import { Network_Configure, Network_Denials, Network_Explain, Network_Status } from '../rpc/network.ts';
+import { list } from '../schema.ts';
 import { routeGroup } from './declare.ts';
 import { forward, found } from './forward.ts';
 import { text } from './query.ts';
@@ -24,6 +26,13 @@ export const networkRoutes = routeGroup('network', {
     security: { rate: 'expensive' },
     args: ({ params, query }) => ({ AllocID: params.id, Target: query.target ?? '' }),
     result: (reply) => found(reply.Explanation, 'alloc not found'),
+  }),
+  denials: forward({
+    by: Network_Denials,
+    path: '/v1/network/denials/:id',
+    response: json(list(EgressDenial)),
+    args: ({ params }) => ({ AllocID: params.id }),
+    result: (reply) => found(reply.Denials ?? [], 'alloc not found'),
   }),
   configure: forward({
     by: Network_Configure,

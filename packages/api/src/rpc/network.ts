@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Network.*: how nodes join and follow the cluster network, and what operators read and set.
 
+import { EgressDenial, EgressView } from '../objects/egress.ts';
 import {
   NetworkCursor,
   NetworkDelta,
@@ -11,6 +12,7 @@ import {
   NetworkTrial,
 } from '../objects/network.ts';
 import {
+  atLeader,
   betweenServers,
   clientOnly,
   onNode,
@@ -19,7 +21,7 @@ import {
   repeatable,
   writes,
 } from '../permissions/access.ts';
-import { bool, int, list, opt, str, struct } from '../schema.ts';
+import { bool, int, list, opt, ptr, str, struct } from '../schema.ts';
 import {
   GenericRequest,
   GenericResponse,
@@ -157,4 +159,25 @@ export const Network_Report = method('Network.Report', nodeWrite, {
   request: struct('NetworkReportRequest', { NodeID: str, Paths: list(NetworkPath), ...writeRequest }),
   reply: GenericResponse,
   actsFor: ownNode,
+});
+/** Blocking query RPC with which a node follows its namespaces' outbound rules. `View` is null if `Digest` is current. */
+export const Network_GetEgress = method('Network.GetEgress', clientOnly('read'), {
+  request: struct('NetworkEgressRequest', { NodeID: str, Digest: str, ...queryOptions }),
+  reply: struct('NetworkEgressResponse', { View: ptr(EgressView), Digest: str, ...queryMeta }),
+  actsFor: ownNode,
+});
+/** RPC with which a node tells the leader all that its outbound rules have recently denied. */
+export const Network_ReportDenials = method('Network.ReportDenials', nodeWrite, {
+  request: struct('NetworkReportDenialsRequest', {
+    NodeID: str,
+    Denials: list(EgressDenial),
+    ...writeRequest,
+  }),
+  reply: GenericResponse,
+  actsFor: ownNode,
+});
+/** RPC that returns the destinations that were recently denied to an allocation's group, and still are. */
+export const Network_Denials = method('Network.Denials', atLeader(readsObject('read-job')), {
+  request: struct('NetworkDenialsRequest', { AllocID: str, ...queryOptions }),
+  reply: struct('NetworkDenialsResponse', { Denials: list(EgressDenial), ...queryMeta }),
 });

@@ -102,6 +102,7 @@ export async function startClient(
     ...(server
       ? { introduce: server.introduce.bind(server), serverId: server.context.options.serverId }
       : {}),
+    catalogPorts: catalogPortsOf(options),
     catalogAddress: () => localCatalogAddress(options),
     serveTask: (socket, api) => (late.ports ? late.ports.serveTask(socket, api) : socket.destroy()),
   });
@@ -146,3 +147,6 @@ function localCatalogAddress({ catalog }: AgentOptions): string | undefined {
   if (!address?.port) return undefined;
   return joinHostPort(['0.0.0.0', '::'].includes(address.host) ? '127.0.0.1' : address.host, address.port);
 }
+
+const catalogPortsOf = ({ catalog }: AgentOptions): number[] =>
+  catalog ? [...catalog.http, ...catalog.https, ...catalog.dns.listeners].map(({ port }) => port) : [];

@@ -5,14 +5,9 @@
 import { readFileSync } from 'node:fs';
 import { BlockList, isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
-import { AppError } from '#base';
+import { AppError, joinHostPort, metadataAddresses, shellQuote } from '#base';
 import type { Confinement } from '../protocol.ts';
 
-/** Cloud metadata services: most clouds; Amazon ECS, EKS and EC2; Alibaba Cloud; Azure; Google Cloud; Oracle Cloud. */
-const metadataServices = [
-  ...['169.254.169.254', '169.254.170.2', '169.254.170.23', '100.100.100.200', '168.63.129.16'],
-  ...['fd00:ec2::254', 'fd00:ec2::23', 'fd20:ce::254', 'fd00:c1::a9fe:a9fe'],
-];
 /** Loopback, unspecified and link-local addresses. */
 const nodeNetworks = ['127.0.0.0/8', '0.0.0.0/8', '169.254.0.0/16', '::/127', 'fe80::/10'];
 /** The ports of the ingress, which are the only ones that a confined job's download may use on a node. */
@@ -33,14 +28,26 @@ function blockListOf(networks: readonly string[]): BlockList {
   return list;
 }
 
+function outboundError(confinement: Confinement | undefined, what: string, target: string): AppError {
+  const command = `serai namespace egress ${shellQuote(`-allow=${target}`)} ${confinement?.outbound?.namespace}`;
+  return new AppError(
+    'denied',
+    `${what} is at ${target}, which the namespace's outbound rules deny. An operator can allow it: ${command}`,
+  );
+}
+
 /** Creates the check for a download. A confined job's is also kept off the task networks and the nodes. */
 export function addressCheck(
   confinement?: Confinement,
-  metadata: readonly string[] = metadataServices,
+  metadata: readonly string[] = metadataAddresses,
 ): AddressCheck {
   const always = blockListOf(metadata);
   const internal = blockListOf(confinement ? [...nodeNetworks, ...confinement.taskNetworks] : []);
   const nodes = blockListOf(confinement?.nodeAddresses ?? []);
+  const outbound = (confinement?.outbound?.rules ?? []).map((rule) => ({
+    ...rule,
+    list: blockListOf(rule.networks),
+  }));
   const remedy =
     'use another address, or submit the job with the capability alloc-node-exec, as an operator\'s "serai job run" does';
   return (address, port, what) => {
@@ -56,7 +63,17 @@ export function addressCheck(
         'denied',
         `${what} is on the node's loopback, link-local or task network (${address}): ${remedy}`,
       );
-    if (ingressPorts.includes(port) || !nodes.check(address, family)) return undefined;
+    if (!nodes.check(address, family)) {
+      const rule = outbound.find(
+        ({ list, ports }) =>
+          list.check(address, family) &&
+          (ports?.some(([first, last]) => port >= first && port <= last) ?? true),
+      );
+      return rule?.isAllowed === false
+        ? outboundError(confinement, what, joinHostPort(address, port))
+        : undefined;
+    }
+    if (ingressPorts.includes(port)) return undefined;
     return new AppError(
       'denied',
       `${what} is port ${port} of a node (${address}), where artifacts may use only ports ${ingressPorts.join(' and ')}: publish it through the ingress, ${remedy}`,
@@ -65,18 +82,19 @@ export function addressCheck(
 }
 
 /** Adds the addresses of this host's interfaces, and the networks of its Docker and Podman. */
-export function withLocalAddresses({ taskNetworks, nodeAddresses }: Confinement): Confinement {
+export function withLocalAddresses({ taskNetworks, nodeAddresses, ...rest }: Confinement): Confinement {
   const own = Object.values(networkInterfaces()).flatMap((list) =>
     (list ?? []).map(({ address }) => address),
   );
   return {
+    ...rest,
     taskNetworks: [...taskNetworks, ...findEngineNetworks()],
     nodeAddresses: [...nodeAddresses, ...own],
   };
 }
 
 /** Returns the networks of Docker and Podman on this host. Only the routes show a bridge without containers. */
-function findEngineNetworks(): string[] {
+export function findEngineNetworks(): string[] {
   const local = Object.entries(networkInterfaces())
     .filter(([name]) => engineInterface.test(name))
     .flatMap(([, addresses]) => (addresses ?? []).flatMap(({ cidr }) => cidr ?? []));

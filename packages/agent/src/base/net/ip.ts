@@ -100,3 +100,9 @@ export function splitHostPort(text: string): { host: string; port: number | unde
   if (port !== undefined && port > 65_535) return undefined;
   return { host: match[1] ?? match[2] ?? '', port };
 }
+
+/** Cloud metadata services: most clouds; Amazon ECS, EKS and EC2; Alibaba Cloud; Azure; Google Cloud; Oracle Cloud. */
+export const metadataAddresses: readonly string[] = [
+  ...['169.254.169.254', '169.254.170.2', '169.254.170.23', '100.100.100.200', '168.63.129.16'],
+  ...['fd00:ec2::254', 'fd00:ec2::23', 'fd20:ce::254', 'fd00:c1::a9fe:a9fe'],
+];

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { type ApiClient, ApiError, type NetworkStatus, routes } from '@serai/api';
-import { UsageError } from '#base';
+import { type ApiClient, ApiError, type EgressDenial, type NetworkStatus, routes } from '@serai/api';
+import { joinHostPort, UsageError } from '#base';
 import { isAgentSilent } from '#model';
 import { defineCommand, incompleteExitCode } from '../command.ts';
 import { exactArgs } from '../common-flags.ts';
 import { connect } from '../connection/api.ts';
 import { CommandFailure } from '../failure.ts';
 import { dataFlags, printData, schemaOf } from '../output/data.ts';
+import { formatTime } from '../output/format.ts';
 import { formatList } from '../output/ui.ts';
 import { jobFlag, targetAlloc } from './alloc/target.ts';
 
@@ -66,26 +67,47 @@ relay, or not at all, with the reason and the fix. Needs node:read.`,
   },
 });
 
+function formatDenials(denials: readonly EgressDenial[]): string {
+  if (denials.length === 0) return 'No denied connections were reported in the last hour.';
+  const rows = denials.map(({ Address, Port, Protocol, Count, Last, Command = '' }) => [
+    `${joinHostPort(Address, Port)}/${Protocol}`,
+    String(Count),
+    formatTime(Date.parse(Last)),
+    Command,
+  ]);
+  return formatList([['Denied', 'Attempts', 'Last', 'To allow it'], ...rows]);
+}
+
 /** The `serai network explain` command. */
 export const explain = defineCommand({
-  usage: 'network explain [options] <allocation> <name or address>',
+  usage: 'network explain [options] <allocation> [<name or address>]',
   help: `
 Resolves a name as the allocation's task does, opens a TCP connection from its network, and explains the result: which
 instances are ready, whether they accept the caller, and how their nodes are linked. No data is sent. Without a port, it
 uses the service's. Any other port, or an outside address, is tried only with the alloc-exec capability. Append /udp for
 a UDP service, or to check only the rules. If no connection was tried, the last line says why, and the verdict follows
-from the rules alone. Exits with 2 if something blocks the connection.`,
+from the rules alone. Exits with 2 if something blocks the connection.
+
+Without a name or address, it lists the connections that the namespace's outbound rules have denied to the allocation's
+group in the last hour, each with the command that allows it, and exits with 2 if there are any. Nodes report them every
+10 seconds.`,
   flags: { ...dataFlags, ...jobFlag },
   usesApi: true,
   flagsAnywhere: true,
   run: async (context, flags, args) => {
     const [input, target, ...rest] = args;
-    if (input === undefined || target === undefined || rest.length > 0)
+    if (input === undefined || rest.length > 0)
       throw new UsageError(
-        'this command takes two arguments: the allocation, and the name or address that it connects to',
+        'this command takes one or two arguments: the allocation, and the name or address that it connects to',
       );
     const api = connect(context, flags);
     const { ID: id } = await targetAlloc(api, flags, input);
+    if (target === undefined) {
+      const value = (await api.client.value(routes.network.denials, { params: { id } })) ?? [];
+      if (!(await printData(context, flags, { value, schema: schemaOf(routes.network.denials) })))
+        context.ui.output(formatDenials(value));
+      return value.length > 0 ? 2 : 0;
+    }
     const value = await api.client.value(routes.network.explain, { params: { id }, query: { target } });
     if (!(await printData(context, flags, { value, schema: schemaOf(routes.network.explain) })))
       context.ui.output(

@@ -4,6 +4,7 @@
 import { CheckQueryResult, make } from '@serai/api';
 import type { Clock, Semaphore } from '#base';
 import { type CheckOutcome, failureOutcome, nomadConventions } from '#checks';
+import type { CheckEgress } from './allowed-target.ts';
 import {
   type CheckKind,
   type CheckState,
@@ -46,6 +47,8 @@ export interface CheckRunnerDependencies {
   readonly clock: Clock;
   readonly slots: Pick<Semaphore, 'run'>;
   readonly runScript: ScriptRunner;
+  /** Returns the outbound rules that the allocation has to obey, if any. */
+  readonly egress?: () => CheckEgress | undefined;
   /** Whether a task is still being recovered after an agent restart, so that no script can run in it yet. */
   readonly isRecovering: (task: string) => boolean;
   /** Whether a backup has frozen a task. The check then keeps its status, so that the task is not restarted for it. */
@@ -106,7 +109,7 @@ export class CheckRunner {
   }
 
   async run(signal: AbortSignal): Promise<void> {
-    const { clock, slots, runScript, isRecovering, isFrozen, ask, onOutcome } = this.#deps;
+    const { clock, slots, runScript, isRecovering, isFrozen, ask, onOutcome, egress } = this.#deps;
     const either = AbortSignal.any([signal, this.#end.signal]);
     const intervalMs = this.planned.check.Interval / 1e6;
     const { check, target } = this.planned;
@@ -120,7 +123,9 @@ export class CheckRunner {
               isKnown = false;
               return failureOutcome(error, nomadConventions);
             })
-          : await slots.run(either, () => probe(this.planned, { clock, runScript }, either));
+          : await slots.run(either, () =>
+              probe(this.planned, { clock, runScript, egress: egress?.() }, either),
+            );
         if (isFrozen?.()) continue;
         this.#take(outcome, isKnown);
         await onOutcome?.(outcome);

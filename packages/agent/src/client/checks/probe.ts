@@ -14,6 +14,7 @@ import {
   type ScriptResult,
   scriptOutcome,
 } from '#checks';
+import { type CheckEgress, withAllowedTarget } from './allowed-target.ts';
 import type { PlannedCheck } from './planned-check.ts';
 
 /** Runs a script health check's command in one of an allocation's tasks, and kills it when the signal aborts. */
@@ -27,12 +28,14 @@ export type ScriptRunner = (
 export interface ProbeDependencies {
   readonly clock: Clock;
   readonly runScript: ScriptRunner;
+  /** Set if the allocation has to obey outbound rules. */
+  readonly egress?: CheckEgress | undefined;
 }
 
 /** Runs a health check once. Any failure is a critical outcome, and only an abort rejects. */
 export function probe(
   planned: PlannedCheck,
-  { clock, runScript }: ProbeDependencies,
+  { clock, runScript, egress }: ProbeDependencies,
   signal: AbortSignal,
 ): Promise<CheckOutcome> {
   const { warningStatuses } = planned.provider === 'consul' ? consulConventions : nomadConventions;
@@ -42,7 +45,14 @@ export function probe(
     signal,
     timeoutMs: planned.check.Timeout / 1e6,
   };
-  return runProbe((context) => probeByType(planned, runScript, context), options);
+  return runProbe(async (context) => {
+    const connects = egress && planned.check.Type !== 'script';
+    return await probeByType(
+      connects ? await withAllowedTarget(planned, egress) : planned,
+      runScript,
+      context,
+    );
+  }, options);
 }
 
 async function probeByType(

@@ -1,14 +1,17 @@
 // SPDX-License-Identifier: MPL-2.0
 // Builds the client's allocation networking and its fingerprinters.
 
+import { networkInterfaces } from 'node:os';
+import { findEngineNetworks } from '#artifact';
 import type { Logger } from '#base';
 import { namespaceManagerOf } from '#drivers';
-import { AllocNetworks, NetworkDetector } from '#network';
+import { AllocNetworks, hostResolvers, NetworkDetector, type NetworkHost, NodeEgress } from '#network';
 import type { Fingerprinter } from '../fingerprint/fingerprinter.ts';
 import type { ClientDependencies, ClientOptions } from '../options.ts';
 import { NodeAddresses } from './backend-guard.ts';
 import { NodeClusterNetwork, type NodeClusterNetworkDependencies } from './cluster-network.ts';
-import { clusterFingerprinter, networkFingerprinters } from './fingerprinters.ts';
+import { EgressFeed } from './egress-feed.ts';
+import { clusterFingerprinter, egressFingerprinter, networkFingerprinters } from './fingerprinters.ts';
 import { ChangeGate, HostChanges } from './host-changes.ts';
 import { hostCheckFingerprinter } from './host-check.ts';
 
@@ -17,6 +20,7 @@ export interface ClientNetworks {
   /** Undefined if all tasks use the host network. */
   readonly networks: AllocNetworks | undefined;
   readonly cluster?: NodeClusterNetwork;
+  readonly outbound?: EgressFeed;
   readonly nodeAddresses?: NodeAddresses;
   readonly fingerprinters: readonly Fingerprinter[];
 }
@@ -52,17 +56,41 @@ export function buildNetworks(
     { stateDir, ...options },
     { machine, random, log, makerOf, dockerGateway, cluster, nodeAddresses },
   );
+  const egress = buildEgress(clientOptions, { ...dependencies, machine, log }, cluster);
   return {
     networks,
     cluster,
+    outbound: new EgressFeed(clientOptions.region, { ...dependencies, ...client, egress, changes }),
     nodeAddresses,
     fingerprinters: [
       ...networkFingerprinters(new NetworkDetector(options, machine), { log }),
       clusterFingerprinter({ machine, isServer, conditions: () => cluster.conditions() }),
+      egressFingerprinter(egress),
       hostCheckFingerprinter(
         { networks: options, ingress },
         { machine, firewall: networks.firewall, gate: new ChangeGate(changes, clock), dockerGateway },
       ),
     ],
   };
+}
+
+function buildEgress(
+  { stateDir, networks: { bridge }, ingress, minDynamicPort, maxDynamicPort }: ClientOptions,
+  { machine, clock, log, catalogPorts = [] }: ClientDependencies & { readonly machine: NetworkHost },
+  cluster: NodeClusterNetwork,
+): NodeEgress {
+  const localPorts = [...catalogPorts, ...(ingress ? [ingress.httpPort, ingress.httpsPort] : [])];
+  const openServices = async () => ({
+    resolvers: await hostResolvers(machine),
+    localPorts: localPorts.filter((port) => port > 0),
+    clusterRange: cluster.activeRange(),
+  });
+  const localNetworks = () => ({
+    addresses: Object.values(networkInterfaces()).flatMap((list) =>
+      (list ?? []).map(({ address }) => address),
+    ),
+    tasks: [bridge.subnet, bridge.subnetIpv6, cluster.activeRange(), ...findEngineNetworks()].filter(Boolean),
+  });
+  const options = { stateDir, dynamicPorts: [minDynamicPort, maxDynamicPort] } as const;
+  return new NodeEgress(options, { machine, clock, log, openServices, localNetworks });
 }

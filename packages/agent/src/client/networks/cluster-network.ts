@@ -110,7 +110,7 @@ export class NodeClusterNetwork implements ClusterLink {
     this.#work = new TaskSet(dependencies.log);
     this.#repairGate = new ChangeGate(dependencies.changes, dependencies.clock);
     this.#routesGate = new ChangeGate(dependencies.changes, dependencies.clock);
-    const { networks, minDynamicPort, maxDynamicPort } = options;
+    const { networks } = options;
     this.#servers = new ServerAddresses(() => [
       ...options.clusterNetwork.serverHosts,
       ...(dependencies.serverAddresses?.() ?? []).map((address) => splitHostPort(address)?.host ?? ''),
@@ -120,7 +120,6 @@ export class NodeClusterNetwork implements ClusterLink {
         directory: this.#directory,
         port: options.clusterNetwork.port,
         bridge: networks.bridge.name,
-        dynamicPorts: [minDynamicPort, maxDynamicPort],
       },
       {
         ...dependencies,
@@ -244,6 +243,11 @@ export class NodeClusterNetwork implements ClusterLink {
 
   range(): string {
     return this.#member.view.head.Range;
+  }
+
+  /** Returns the range if the host is set up for it, so that its own table decides about connections to it. */
+  activeRange(): string {
+    return this.#member.isActive ? this.range() : '';
   }
 
   isConnected(address: string): Promise<boolean> {

@@ -5,13 +5,14 @@ import {
   bridgeProblemAttribute,
   clusterNetworkProblemAttribute,
   conditionAttributes,
+  featureAttribute,
   make,
   NetworkResource,
   type NodeCondition,
   NodeNetworkResource,
 } from '@serai/api';
 import type { Logger } from '#base';
-import { clusterHostProblems, type NetworkDetector, type NetworkHost } from '#network';
+import { clusterHostProblems, type NetworkDetector, type NetworkHost, type NodeEgress } from '#network';
 import type { Fingerprint, Fingerprinter } from '../fingerprint/fingerprinter.ts';
 
 /** Interval in milliseconds between fingerprints. Plugins are often installed while the agent runs. */
@@ -72,6 +73,23 @@ export function clusterFingerprinter(of: {
       const problem = local || (of.isServer ? '' : tunnel);
       if (problem !== '') return { attributes: { [clusterNetworkProblemAttribute]: problem } };
       return { attributes: conditionAttributes(of.conditions()), ...offer('cluster', '') };
+    },
+  };
+}
+
+/** Returns the fingerprinter that shows for which tasks the node enforces outbound rules. */
+export function egressFingerprinter(egress: NodeEgress): Fingerprinter {
+  return {
+    name: 'egress_rules',
+    periodMs: networksPeriodMs,
+    detect: async () => {
+      const { rules, cgroups } = await egress.support();
+      const attributes = {
+        ...(rules && featureAttribute('egressRules')),
+        ...(cgroups && featureAttribute('hostEgressRules')),
+        ...conditionAttributes(egress.conditions()),
+      };
+      return { attributes };
     },
   };
 }

@@ -8,6 +8,8 @@ import { AppError, type Clock, endOfTurn, type Logger, TaskSet } from '#base';
 import type { CheckOutcome } from '#checks';
 import type { DriverNetwork } from '#drivers';
 import { findTaskGroup, isAllocRestarting, portWaitEventType } from '#model';
+import type { AllocEgress } from '#network';
+import { checkEgress } from '../checks/allowed-target.ts';
 import { type CheckHealth, CheckRunner, type CheckRunnerDependencies } from '../checks/check-runner.ts';
 import { ContainerChecks } from '../checks/container/container-checks.ts';
 import { imageCheckOf, MirroredCheck } from '../checks/container/mirrored-check.ts';
@@ -41,6 +43,8 @@ export interface ServiceRegistry {
   readonly sync: Pick<RegistrationSync, 'set' | 'untilRemoved'>;
   readonly slots: KeyedSemaphore;
   readonly drain?: DrainCallers;
+  /** Returns the outbound rules that an allocation has to obey, if any. */
+  readonly egressOf?: (allocId: string) => AllocEgress | undefined;
   /** Whether the region has the built-in catalog, for services with the provider `consul`. */
   readonly catalog?: boolean | undefined;
   /** An external Consul for services with the provider `consul`. Without it, they go to the built-in catalog. */
@@ -432,6 +436,7 @@ export class AllocServices {
             clock: this.#deps.clock,
             slots: this.#deps.registry.slots.for(this.#served.alloc().Namespace),
             runScript,
+            egress: () => checkEgress(this.#served.alloc(), this.#deps.registry.egressOf),
             isRecovering,
             isFrozen,
             taskStartedMs: startedMs,

@@ -87,11 +87,10 @@ export class TaskLaunch {
     signal.throwIfAborted();
     const report: StartContext['report'] = (text, details) => emit(taskEvents.driver(text, details));
     if (context.first) reportUnsetVariables(context, setup);
-    const runHooks = async (cgroup: string | undefined): Promise<void> => {
+    const beforeProcess = async (cgroup: string | undefined): Promise<void> => {
       for (const hook of this.#deps.hooks) await hook.beforeProcess?.(context, setup, cgroup);
     };
     const isConfined = Boolean(context.job.ConfinedAs);
-    const beforeProcess = isConfined || setup.user?.uid ? runHooks : undefined;
     const attach: StartContext['attach'] = (streams) =>
       this.attachment.offer(streams, { clock: this.#deps.clock, signal, report });
     const start = (): Promise<void> =>

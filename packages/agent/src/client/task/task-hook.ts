@@ -71,7 +71,7 @@ export interface TaskHook {
    * @throws AppError; the codes `unavailable`, `timeout` and `limit` are retried
    */
   prestart?(context: TaskContext, setup: TaskSetup): Promise<Partial<TaskSetup>>;
-  /** Runs before a host process that is confined or not root's starts, with its v2 cgroup if it has one. */
+  /** Runs before a host process starts, with its v2 cgroup if it has one. */
   beforeProcess?(context: TaskContext, setup: TaskSetup, cgroup: string | undefined): Promise<void>;
   /** Repeats the permission checks of `prestart` for a running task, and changes nothing. @throws AppError */
   checkAllowed?(context: TaskContext, setup: TaskSetup): void;

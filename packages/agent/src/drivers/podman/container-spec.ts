@@ -249,8 +249,12 @@ function networkOf(input: SpecInput, host: HostConfig): Spec {
       network_options: options ? { [name]: options.split(',') } : {},
     };
   const static_ips = [ipv4_address, ipv6_address].filter((address) => address !== '');
-  if (mode === '' && static_ips.length === 0) return own;
+  if (mode === '' && static_ips.length === 0 && !task.macAddress) return own;
   // Podman replaces the name `default` with that of its default network.
   const network = ['', 'bridge'].includes(mode) ? 'default' : mode;
-  return { ...own, netns: { nsmode: 'bridge' }, Networks: { [network]: { static_ips } } };
+  return {
+    ...own,
+    netns: { nsmode: 'bridge' },
+    Networks: { [network]: { static_ips, ...(task.macAddress && { static_mac: task.macAddress }) } },
+  };
 }

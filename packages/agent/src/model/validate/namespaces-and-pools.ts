@@ -6,6 +6,7 @@ import { didYouMean, matchesGlob, shellQuote } from '#base';
 import { isAllowableUser, usesRawExec } from '../confinement.ts';
 import { knownDrivers } from '../drivers/advice.ts';
 import { groupLabel } from '../job-terms.ts';
+import { checkEgressModes, validateEgress } from './egress.ts';
 import { ErrorList, quote } from './error-list.ts';
 import { hostNetworkUses } from './namespace-networks.ts';
 import { isInterpolated } from './path.ts';
@@ -39,6 +40,7 @@ export function validateNamespace(namespace: Namespace): readonly string[] {
   );
   checkDescription(errors, namespace.Description);
   checkMeta(errors, namespace.Meta);
+  for (const error of validateEgress(namespace.Egress)) errors.add(error);
   const { Capabilities: capabilities, NodePoolConfiguration: pools } = namespace;
   for (const names of Object.values(capabilities ?? {})) checkNames(errors, 'capabilities', names);
   checkSpelling(errors, capabilities?.DisabledTaskDrivers, Object.keys(knownDrivers));
@@ -120,7 +122,7 @@ export const nodeIdentityTtlNs = (pool: NodePool | undefined): number =>
 
 /** Returns an error message for each thing in the job that its namespace forbids. */
 export function checkJobInNamespace(job: Job, namespace: Namespace): readonly string[] {
-  const errors: string[] = [];
+  const errors = checkEgressModes(job, namespace);
   // The scheduler places a job that was stored without a pool on any node.
   const pool = job.NodePool || allNodesPool;
   if (!allowsPool(namespace, pool)) {

@@ -32,7 +32,7 @@ async function memberOn(t: TestContext, { servers = [] as string[], hasIpv6 = fa
   const cluster = { address: '10.98.0.3', namespace: 'red', isInternal: false, hasIpv6 };
   const record: Partial<NetworkRecord> = { allocId: 'a1', ports, cluster };
   const member = new ClusterMember(
-    { directory, port: 4651, bridge: 'nomad', dynamicPorts: [20_000, 32_000] },
+    { directory, port: 4651, bridge: 'nomad' },
     {
       machine: machine as unknown as NetworkHost,
       clock: new VirtualClock(),

@@ -19,7 +19,8 @@ const heldTable = 21_395;
 /** Sockets size their packets for the dead end, so it is no wider than a usual narrow path. */
 const heldMtu = 1_280;
 const heldRule = new RegExp(`^${heldRulePriority}:.* uidrange (\\d+)-\\d+ lookup ${heldTable}\\b`, 'gm');
-const cgroupProbe = `add table ip serai_probe
+/** A script that `nft --check` accepts only if the host can match sockets by their cgroup. */
+export const cgroupProbe = `add table ip serai_probe
 add map ip serai_probe m { type cgroupsv2 : verdict; }
 add chain ip serai_probe c
 add rule ip serai_probe c socket cgroupv2 level 1 vmap @m

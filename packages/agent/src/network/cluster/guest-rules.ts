@@ -11,7 +11,7 @@ import type { NetworkView } from './view.ts';
 /** The dead end to which confined tasks' packets are routed until the table has marked them. */
 export const heldInterface = `${interfacePrefixes.alloc}held`;
 /** The depths at which a task's cgroup is looked for, before its parent. In a container, the agent can't see how deep its own root is. */
-const cgroupLevels = Array.from({ length: 16 }, (_, i) => 16 - i);
+export const cgroupLevels = Array.from({ length: 16 }, (_, i) => 16 - i);
 
 /** Returns the part of a node's table for its guests, whose cgroups are relative to /sys/fs/cgroup. */
 export function planGuestRules(

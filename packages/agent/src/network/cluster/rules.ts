@@ -2,8 +2,7 @@
 // Plans a node's nftables table for the cluster network. Pure.
 //
 //   to an allocation       from its named networks, callers that intentions admit, nodes, and its static ports
-//   from an allocation     its own source address only; outside, not to link-local addresses, container bridges, or
-//                          the dynamic ports of other namespaces
+//   from an allocation     its own source address only; outside, not to container bridges, and only as ../egress allows
 //   into the range         only through the tunnel or an allocation's interface, or from a guest (guest-rules.ts)
 //
 // The node of the destination decides, for every packet that is not a reply, so revoked access ends open connections.
@@ -11,11 +10,10 @@
 
 import { createHash } from 'node:crypto';
 import type { NetworkEndpoint, NetworkPeer } from '@serai/api';
-import { splitHostPort } from '#base';
 import { ipv4Number, ipv4Text, nodeAddressesOf, rangeLayout } from '#model';
 import { protocolsOf } from '../firewall/bridge-traffic.ts';
 import { type NftTable, nftChain } from '../nft-table.ts';
-import { type HostPort, isLoopback } from '../ports.ts';
+import type { HostPort } from '../ports.ts';
 import { mayConnect, type NamePlan, networkZone } from './policy.ts';
 import type { NetworkView } from './view.ts';
 
@@ -51,7 +49,6 @@ export interface LocalEndpoint {
 export interface RuleSettings {
   /** The bridge of the network mode `bridge`. */
   readonly bridge: string;
-  readonly dynamicPorts: readonly [number, number];
   /** The UDP port of the tunnel. */
   readonly port: number;
 }
@@ -94,27 +91,14 @@ export function planRules(input: RuleInput): NftTable {
       { type: 'ipv4_addr . ipv4_addr', elements: own.map(({ Address }) => `${Address} . ${Address}`) },
     ],
     ['nodes', addresses(peers.map(({ Blocks }) => nodeAddressesOf(Blocks).node))],
-    [
-      'hosts',
-      addresses(
-        peers
-          .flatMap(({ Endpoints }) => Endpoints ?? [])
-          .map((each) => splitHostPort(each)?.host ?? ':')
-          .filter((host) => !host.includes(':')),
-      ),
-    ],
     ['services', verdicts(served.map(([address]) => `${address} : goto service_${hex(address)}`))],
     ['dead', addresses([...input.dead])],
     ['vouched', { type: 'ipv4_addr . ipv4_addr', elements: input.vouched.map((pair) => pair.join(' . ')) }],
     ['permitted', verdicts(own.map(({ Address }) => `${Address} : jump by_${hex(Address)}`))],
     ['inbound', verdicts(own.map(({ Address }) => `${Address} : jump to_${hex(Address)}`))],
     [
-      'outbound',
-      verdicts(
-        local.flatMap(({ endpoint: { Address, Namespace }, isInternal }) =>
-          isInternal ? [] : `${Address} : goto from_${digest(Namespace)}`,
-        ),
-      ),
+      'may_leave',
+      addresses(local.flatMap(({ endpoint, isInternal }) => (isInternal ? [] : endpoint.Address))),
     ],
   ];
   const chains: Entries<'chains'> = [...filterChains(input), ...verdictChains(input), ...natChains(input)];
@@ -132,7 +116,7 @@ export function planRules(input: RuleInput): NftTable {
   };
 }
 
-/** Returns who may connect to each allocation of the node, and where the tasks of each namespace may connect. */
+/** Returns who may connect to each allocation of the node, and whom each may call. */
 function namespaceRules(input: RuleInput): { sets: Entries<'sets'>; chains: Entries<'chains'> } {
   const { view, local } = input;
   const own = local.map(({ endpoint }) => endpoint);
@@ -164,36 +148,8 @@ function namespaceRules(input: RuleInput): { sets: Entries<'sets'>; chains: Entr
         chains.push([`${chain}_${id}`, { rules: names.map((name) => `ip ${field} @${name} accept`) }]);
       }
     }
-    const ports = view
-      .all('HostPort')
-      .filter(({ Namespace, Address }) => Namespace === namespace && /^[\d.]+$/.test(Address));
-    const name = digest(namespace);
-    sets.push([
-      `ports_${name}`,
-      {
-        type: 'ipv4_addr . inet_service',
-        elements: ports.map(({ Address, Port }) => `${Address} . ${Port}`),
-      },
-    ]);
-    chains.push([`from_${name}`, { rules: outboundRules(`ports_${name}`, input) }]);
   }
   return { sets, chains };
-}
-
-function outboundRules(ownPorts: string, { dynamicPorts, local }: RuleInput): string[] {
-  const transport = 'meta l4proto { tcp, udp }';
-  const dynamic = `${transport} th dport ${dynamicPorts.join('-')}`;
-  const shared = local.flatMap(({ ports }) => ports).filter(({ hostAddress }) => !isLoopback(hostAddress));
-  const published = new Set(shared.map(({ hostPort }) => hostPort));
-  return [
-    'ip daddr 169.254.0.0/16 drop',
-    `${transport} ip daddr . th dport @${ownPorts} accept`,
-    ...(published.size > 0
-      ? [`${transport} th dport { ${[...published].join(', ')} } fib daddr type local accept`]
-      : []),
-    `${dynamic} fib daddr type local drop`,
-    `${dynamic} ip daddr @hosts drop`,
-  ];
 }
 
 function filterChains({ view, self, bridge, port }: RuleInput): Entries<'chains'> {
@@ -216,7 +172,7 @@ function filterChains({ view, self, bridge, port }: RuleInput): Entries<'chains'
     `iifname != ${allocs} accept`,
     `ip daddr ${range} accept`,
     ...replies,
-    'ip saddr vmap @outbound',
+    'ip saddr @may_leave accept',
     'drop',
   ];
   const forward = [

@@ -20,7 +20,7 @@ export class NetworkView {
     for (const entry of entries) {
       const items = this.#topics.get(entry.Topic) ?? new Map<string, NetworkEntry>();
       this.#topics.set(entry.Topic, items);
-      if (entry.Peer ?? entry.Endpoint ?? entry.Name ?? entry.HostPort) items.set(entry.Key, entry);
+      if (entry.Peer ?? entry.Endpoint ?? entry.Name) items.set(entry.Key, entry);
       else items.delete(entry.Key);
     }
   }
@@ -31,7 +31,7 @@ export class NetworkView {
   }
 
   /** Returns all items of one kind. */
-  all<Kind extends 'Peer' | 'Endpoint' | 'Name' | 'HostPort'>(kind: Kind): NonNullable<NetworkEntry[Kind]>[] {
+  all<Kind extends 'Peer' | 'Endpoint' | 'Name'>(kind: Kind): NonNullable<NetworkEntry[Kind]>[] {
     const found: NonNullable<NetworkEntry[Kind]>[] = [];
     for (const [topic, items] of this.#topics)
       for (const entry of (topic === '') === (kind === 'Peer') ? items.values() : []) {

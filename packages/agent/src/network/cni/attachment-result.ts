@@ -34,6 +34,12 @@ export function networkStatusOf(result: unknown, interfaceName: string): AllocNe
   };
 }
 
+/** Returns the MAC address of the interface inside the namespace from a CNI result, if it has one. */
+export function macAddressOf(result: unknown): string | undefined {
+  const inside = objects(isObject(result) && result['interfaces']).find(({ sandbox }) => sandbox);
+  return typeof inside?.['mac'] === 'string' ? inside['mac'] : undefined;
+}
+
 function addressesOf(raw: Readonly<Record<string, unknown>>, interfaceName: string): FoundAddress[] {
   const interfaces = objects(raw['interfaces']);
   // Results before version 0.3 have one address per family, and no interfaces.

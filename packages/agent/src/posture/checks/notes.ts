@@ -4,6 +4,7 @@
 import type { AgentFacts } from '@serai/api';
 import { dayMs } from '#base';
 import { agentCheck, type SecurityNote } from '../check.ts';
+import { egressGrantsNote } from './egress.ts';
 import { abbreviateNames } from './tenants.ts';
 
 /** Age in days from which a build is reported as old. */
@@ -63,6 +64,7 @@ export const postureNotes: readonly SecurityNote[] = [
       'encrypt the disk, and keep the sealing key in a systemd credential or Vault: see docs/security/hardening.md',
     ),
   },
+  egressGrantsNote,
   {
     id: 'reboot-pending',
     title: 'Machines that await a reboot',

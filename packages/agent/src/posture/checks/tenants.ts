@@ -8,6 +8,7 @@ import {
   type RawExecExposure,
   type SecurityCheck,
 } from '../check.ts';
+import { egressCheck } from './egress.ts';
 
 /** Names that a finding lists before it counts the rest. */
 const namesShown = 3;
@@ -152,6 +153,7 @@ export const tenantChecks: readonly SecurityCheck[] = [
         fix: `serai operator scheduler set-config -confine-network=true, which ends their calls to other namespaces unless "serai mesh allow" permits them. Without cgroup v2, tasks that share an account reach only what all of them may (jobs that may be affected: ${abbreviateNames(jobs) || 'none'})`,
       })),
   },
+  egressCheck,
   {
     id: 'namespace-exempt',
     severity: 'medium',

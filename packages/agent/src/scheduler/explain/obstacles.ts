@@ -6,7 +6,7 @@ import { type Allocation, hasCondition, type Job, type Node, type TaskGroup } fr
 import { matchesAnyGlob } from '#base';
 import { isDriverUsable, isVolumeRefusal, missingDrivers } from '#model';
 import type { NodeCheck } from '../feasible/constraint.ts';
-import { allPools, groupChecks } from '../feasible/group-checks.ts';
+import { allPools } from '../feasible/group-checks.ts';
 import type { GroupFit } from '../place/fit.ts';
 import type { Placer } from '../placer.ts';
 import { JobCounts } from '../rank/job-counts.ts';
@@ -68,7 +68,7 @@ export class ObstacleFinder {
     this.#of = of;
     this.#fit = placer.fitFor(of.job, of.group);
     this.#counts = new JobCounts(of.job, of.group, placer.fleet.length);
-    const checks = groupChecks(of.job, of.group);
+    const checks = placer.checksFor(of.job, of.group);
     const all = [...checks.job, ...checks.group];
     this.#shared = all.filter(({ unique }) => !unique);
     this.#unique = all.filter(({ unique }) => unique);

@@ -6,6 +6,7 @@ import {
   dockerMountsOf,
   type Job,
   mountAccessMode,
+  type Namespace,
   type Node,
   nodeSupports,
   type TaskGroup,
@@ -18,6 +19,7 @@ import {
   isNomadNode,
   mayFinish,
   missingDrivers,
+  missingEgressSupport,
   needsAnyTaskName,
   needsTaskCommands,
   privilegeRequests,
@@ -38,8 +40,16 @@ export interface GroupChecks {
 /**
  * Builds the feasibility checks for a group: constraints, drivers, host volumes, devices and networks. With `isRunning`,
  * driver privileges are not checked, so that scaling a job does not stop tasks that a client would no longer start.
+ * With `namespace`, the node must be able to enforce the outbound rules that bind all its jobs.
  */
-export function groupChecks(job: Job, group: TaskGroup, { isRunning = false } = {}): GroupChecks {
+export function groupChecks(
+  job: Job,
+  group: TaskGroup,
+  {
+    isRunning = false,
+    namespace,
+  }: { readonly isRunning?: boolean; readonly namespace?: Namespace | undefined } = {},
+): GroupChecks {
   const context: TargetContext = { region: job.Region };
   return {
     job: constraintChecks(job.Constraints ?? [], context),
@@ -47,6 +57,7 @@ export function groupChecks(job: Job, group: TaskGroup, { isRunning = false } = 
       driverCheck(group),
       ...featureChecks(job, group),
       ...(isRunning ? [] : privilegeChecks(job, group)),
+      ...egressChecks(namespace, group),
       ...constraintChecks(groupConstraints(group), context),
       ...volumeChecks(group),
       ...deviceChecks(group),
@@ -120,6 +131,15 @@ function featureChecks({ OneOffMode }: Job, group: TaskGroup): readonly NodeChec
     ...(tasks.some(({ Name }) => needsAnyTaskName(Name)) ? [takesAnyTaskName] : []),
     ...(tasks.some(needsTaskCommands) ? [runsTaskCommands] : []),
   ];
+}
+
+function egressChecks(namespace: Namespace | undefined, group: TaskGroup): readonly NodeCheck[] {
+  if (!namespace?.Egress || namespace.Egress.ConfinedOnly) return [];
+  const refuse = (node: Node): string | undefined => {
+    const missing = missingEgressSupport(node, group);
+    return missing && `missing support for the namespace's outbound rules: the node needs ${missing}`;
+  };
+  return [{ unique: false, refuse }];
 }
 
 /** Returns why a node can't run a group, regardless of its free resources, or undefined if it can. */

@@ -6,6 +6,7 @@ import type {
   Deployment,
   HostVolume,
   Job,
+  Namespace,
   Node,
   NodePool,
   QuotaSpec,
@@ -51,6 +52,8 @@ export interface StateView extends HeldPorts {
   latestDeployment(namespace: string, jobId: string): Deployment | undefined;
   /** Newest first. The scheduler cancels a purged job's deployment. */
   deploymentsIncludingPurged(namespace: string, jobId: string): readonly Deployment[];
+  /** Without this method, no namespace has outbound rules. */
+  namespace?(name: string): Namespace | undefined;
   nodePool(name: string): NodePool | undefined;
   /** A namespace's quota and its current usage. Without this method there are no quotas. */
   quotaOf?(namespace: string): QuotaState | undefined;

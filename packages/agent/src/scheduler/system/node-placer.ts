@@ -6,7 +6,6 @@ import { newAllocation } from '../alloc-rows.ts';
 import type { SchedulerDeps } from '../contract.ts';
 import { missingProperty } from '../feasible/distinct.ts';
 import type { NodeFilter } from '../feasible/eligibility.ts';
-import { groupChecks } from '../feasible/group-checks.ts';
 import type { GroupFit } from '../place/fit.ts';
 import { type Algorithm, fitScore, freeFraction } from '../place/fit-score.ts';
 import type { Placer } from '../placer.ts';
@@ -152,7 +151,7 @@ export class NodePlacer {
         preemptor: placer.preemptorFor(job, fit),
         filter: placer.eligibility.filterFor(
           { version: job.Version, group: group.Name },
-          groupChecks(job, group),
+          placer.checksFor(job, group),
         ),
         counts,
       };

@@ -80,7 +80,11 @@ export const namespaceKind: ObjectKind = {
         namespaces.set(wanted.Name, wanted);
         const fields = ['Description', 'Quota', 'Capabilities', 'NodePoolConfiguration', 'Meta'] as const;
         return fieldDifference(
-          { stored: state.namespace(wanted.Name), wanted, fields },
+          {
+            stored: state.namespace(wanted.Name),
+            wanted,
+            fields: wanted.Egress ? [...fields, 'Egress'] : fields,
+          },
           { run: (call) => call(Namespace_UpsertNamespaces, { Namespaces: [wanted] }).then(() => ({})) },
         );
       },

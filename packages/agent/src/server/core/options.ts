@@ -49,6 +49,8 @@ export const noAcls: AclOptions = {
 
 /** The server settings that all of its subsystems may read, such as its region, name and advertised addresses. */
 export interface CoreOptions {
+  /** The ports that only agents connect to: RPC, gossip and etcd. Outbound rules keep tasks off them. */
+  readonly agentPorts?: readonly number[];
   readonly region: string;
   readonly datacenter: string;
   /** The agent's name. Its member name is `<name>.<region>`. */

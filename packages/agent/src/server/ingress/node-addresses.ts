@@ -16,7 +16,7 @@ interface NodeAddresses {
 }
 
 /** Other nodes put these values into firewall rules, so nothing but an address may get through. */
-function addressesOf(node: Node): string[] {
+export function addressesOf(node: Node): string[] {
   return hostAddressesOf(node)
     .filter((each) => isIP(each) !== 0 && !each.includes('%'))
     .slice(0, maxAddressesPerNode);

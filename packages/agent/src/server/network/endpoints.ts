@@ -23,6 +23,7 @@ import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
 import { maxBlockMs, queryMetaAt } from '../core/query.ts';
 import { appliedEndpoints } from './applied-endpoints.ts';
 import type { NetworkContext } from './context.ts';
+import { egressEndpoints, serverFacts } from './egress-endpoints.ts';
 import { networkStatus } from './status.ts';
 
 /** Maximum number of tunnel endpoints that a node of the cluster network may publish. More are rejected. */
@@ -36,11 +37,6 @@ function isEndpoint(text: string): boolean {
   return isIP(host) !== 0 && !host.includes('%') && port > 0;
 }
 
-const serverHosts = ({ rpcAddress, servers }: NetworkContext): string[] =>
-  [rpcAddress(), ...servers.members.map(({ address }) => address)].flatMap(
-    (address) => splitHostPort(address)?.host ?? [],
-  );
-
 /** Returns all RPC endpoints of the cluster network. */
 export function networkEndpoints(context: NetworkContext): readonly Endpoint[] {
   const { store, writes } = context;
@@ -51,13 +47,14 @@ export function networkEndpoints(context: NetworkContext): readonly Endpoint[] {
     })),
     endpoint(Network_Configure, async ({ Change: { Range, RotateKeys } }) => {
       const { index } = await writes.write('configure cluster network', (tx) => {
-        if (Range !== '') setNetworkRange(tx, Range, serverHosts(context));
+        if (Range !== '') setNetworkRange(tx, Range, serverFacts(context).hosts);
         if (RotateKeys) requestKeyRotation(tx);
       });
       return { Index: index };
     }),
     ...nodeEndpoints(context),
     ...appliedEndpoints(context),
+    ...egressEndpoints(context),
   ];
 }
 
@@ -76,7 +73,10 @@ function nodeEndpoints(context: NetworkContext): readonly Endpoint[] {
         `a node needs up to ${maxEndpointsPerNode} endpoints of the form <IP address>:<port>`,
       );
     const KeyMs = context.clock.nowMs();
-    const avoided = { routes: Routes ?? [], servers: [...serverHosts(context), ...(args.Servers ?? [])] };
+    const avoided = {
+      routes: Routes ?? [],
+      servers: [...serverFacts(context).hosts, ...(args.Servers ?? [])],
+    };
     const { index } = await writes.write('join cluster network', (tx) => {
       const isNewKey = tx.get('networkMembers', ID)?.PublicKey !== PublicKey;
       joinNetwork(tx, { ID, PublicKey, Endpoints, Relay, ...(isNewKey && { KeyMs }) }, avoided);

@@ -6,6 +6,7 @@ import { AppError } from '#base';
 import { type AskNodesContext, askNodes } from '../cluster/ask-nodes.ts';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
 import { queryMetaAt } from '../core/query.ts';
+import { serverFacts } from './egress-endpoints.ts';
 import { expectConnection } from './explain.ts';
 import { explainTrial, planTrial } from './explain-trial.ts';
 
@@ -19,6 +20,7 @@ export function explainEndpoint(context: AskNodesContext): Endpoint {
     if (!alloc) throw new AppError('not-found', `Unknown allocation ${JSON.stringify(AllocID)}`);
     const expected = expectConnection(state, alloc, {
       target: Target,
+      servers: serverFacts(context),
       mayRead: (namespace) => guard.has('read-job', namespace),
     });
     const plan = planTrial(state, expected, { mayExec: guard.has('alloc-exec', alloc.Namespace) });

@@ -2,63 +2,86 @@
 // Judges an allocation's connection to something outside the cluster network, as its node's rules do. Pure.
 
 import { isIP } from 'node:net';
-import type { NetworkEndpoint, Node } from '@serai/api';
-import { findTaskGroup, overlappingNetwork } from '#model';
-import { isAddressInUse, machineAddresses, type StateReader } from '#state';
-import { entriesOf, peerOf } from './entries.ts';
+import type { Allocation } from '@serai/api';
+import { joinHostPort } from '#base';
+import {
+  allowEgressCommand,
+  allowsEgress,
+  describePlace,
+  egressFor,
+  egressRules,
+  findTaskGroup,
+  networkHas,
+  placeOf,
+  placesOf,
+  whyUnenforced,
+} from '#model';
+import type { StateReader } from '#state';
+import { egressView, type ServerFacts, subjectOf } from './egress-view.ts';
 
 /** An address or name outside the cluster network's range. */
 export interface OutsideTarget {
   readonly host: string;
   readonly port: number | undefined;
+  readonly isUdp?: boolean;
 }
 
 type Verdict = readonly [isAllowed: boolean, reason: string];
 
 /** Returns whether an allocation's node lets it connect to a target outside the cluster network, and why. */
-export function judgeOutside(state: StateReader, source: NetworkEndpoint, target: OutsideTarget): Verdict {
-  const { host } = target;
-  const isIn = (network: string): boolean => overlappingNetwork(network, [host]) !== undefined;
-  const alloc = state.alloc(source.AllocID);
-  const own = state.node(source.NodeID);
-  if (['localhost', '::1'].includes(host) || isIn('127.0.0.0/8'))
-    return [true, `${host} is the allocation's own loopback, not its node's`];
-  if (isIP(host) === 6) return [false, `${host} is an IPv6 address: tasks in cluster mode connect over IPv4`];
-  if (alloc && findTaskGroup(alloc.Job, alloc.TaskGroup)?.Networks?.[0]?.Internal)
-    return [false, `${host} is outside the cluster network, and the group has internal = true`];
-  if (isIn('169.254.0.0/16')) return [false, `${host} is a link-local address, which tasks may not reach`];
-  const hasHost = (node: Node): boolean =>
-    peerOf(state, node.ID) !== undefined && machineAddresses(state, node).includes(host);
-  if (own && (hasHost(own) || [...state.nodes()].some(hasHost)))
-    return judgeNodePort(state, { source, own, isOwn: hasHost(own) }, target);
-  return [true, `${host} is outside the cluster network, and the node forwards connections to it`];
-}
-
-function judgeNodePort(
+export function judgeOutside(
   state: StateReader,
-  { source, own, isOwn }: { readonly source: NetworkEndpoint; readonly own: Node; readonly isOwn: boolean },
-  { host, port }: OutsideTarget,
+  alloc: Allocation,
+  target: OutsideTarget & { readonly servers: ServerFacts },
 ): Verdict {
-  const { MinDynamicPort: first = 0, MaxDynamicPort: last = 0 } = own.NodeResources ?? {};
-  const rule = `tasks reach a node on all ports but ${first} to ${last}`;
-  if (port === undefined || port < first || port > last)
-    return [true, `${host} is a node's address: ${rule}`];
-  const isService = entriesOf(state, source.Namespace).some(
-    ({ HostPort }) => HostPort?.Address === host && HostPort.Port === port,
-  );
-  if (isService) return [true, `${host}:${port} belongs to a service of namespace "${source.Namespace}"`];
-  if (isOwn && staticPortsOn(state, own.ID).includes(port))
-    return [true, `${host}:${port} is a static port of the allocation's own node`];
-  return [
-    false,
-    `${host}:${port} is a node's dynamic port that no service of namespace "${source.Namespace}" has: ${rule}`,
-  ];
+  const { host } = target;
+  const network = findTaskGroup(alloc.Job, alloc.TaskGroup)?.Networks?.[0];
+  const isLoopback = ['localhost', '::1'].includes(host) || networkHas('127.0.0.0/8', host);
+  if (isLoopback && (network?.Mode || 'host') !== 'host')
+    return [true, `${host} is the allocation's own loopback, not its node's`];
+  if (isIP(host) === 6 && network?.Mode === 'cluster')
+    return [false, `${host} is an IPv6 address: tasks in cluster mode connect over IPv4`];
+  if (network?.Internal)
+    return [false, `${host} is outside the cluster network, and the group has internal = true`];
+  if (isIP(host) === 0 && !isLoopback)
+    return [true, `${host} is outside the cluster network, so the outbound rules for its address decide`];
+  const verdict = judgeAddress(state, alloc, { ...target, host: host === 'localhost' ? '127.0.0.1' : host });
+  return isLoopback && !verdict[0]
+    ? [false, `unless a task of its namespace listens there: ${verdict[1]}`]
+    : verdict;
 }
 
-function staticPortsOn(state: StateReader, nodeId: string): number[] {
-  return state.byIndex('networkAddresses', 'node', nodeId).flatMap((row) => {
-    const alloc = isAddressInUse(state, row) ? state.alloc(row.AllocID) : undefined;
-    const group = alloc && findTaskGroup(alloc.Job, alloc.TaskGroup);
-    return (group?.Networks?.[0]?.ReservedPorts ?? []).map(({ Value }) => Value);
+function judgeAddress(
+  state: StateReader,
+  alloc: Allocation,
+  { host: address, port, isUdp, servers }: OutsideTarget & { readonly servers: ServerFacts },
+): Verdict {
+  const { Namespace, NodeID } = alloc;
+  const view = egressView(state, NodeID, servers);
+  const policy = view.Policies?.find((each) => each.Namespace === Namespace);
+  const subject = subjectOf(alloc);
+  const egress = policy && egressFor(policy.Egress, subject, view.IsEnforced);
+  const group = findTaskGroup(alloc.Job, alloc.TaskGroup);
+  if (!egress || !group) return [true, 'no outbound rules apply to this job'];
+  const node = state.node(NodeID);
+  const gap = whyUnenforced(node, group, subject.isConfined);
+  if (gap) return [true, `the outbound rules are not enforced for this allocation: ${gap}`];
+
+  const name = port ? joinHostPort(address, port) : address;
+  const isTarget = (each: { readonly Address: string; readonly Port: number }): boolean =>
+    each.Address === address && each.Port === port;
+  if (policy.OwnPorts?.some((each) => isTarget(each) && each.Protocol === (isUdp ? 'udp' : 'tcp')))
+    return [true, `${name} belongs to an allocation of namespace "${Namespace}"`];
+  if (!isUdp && view.Ingresses?.some(isTarget)) return [true, `${name} is the ingress`];
+
+  const { MinDynamicPort: first = 0, MaxDynamicPort: last = 0 } = node?.NodeResources ?? {};
+  const rules = egressRules(egress, {
+    server: view.ServerPorts ?? [],
+    ...(subject.isCluster && { dynamic: { range: [first, last], except: policy.StaticPorts ?? [] } }),
   });
+  const target = { address, port, place: placeOf(placesOf(view.NodeAddresses ?? [], []), address) };
+  const what = `${address} is ${describePlace(target.place)}, and the outbound rules of namespace "${Namespace}"`;
+  return allowsEgress(rules, target)
+    ? [true, `${what} allow ${name}`]
+    : [false, `${what} deny ${name}. An operator can allow it: ${allowEgressCommand(Namespace, target)}`];
 }

@@ -5,10 +5,11 @@ import { isIP } from 'node:net';
 import type { Allocation, NetworkEndpoint, NetworkExplanation } from '@serai/api';
 import { splitHostPort } from '#base';
 import { clusterNameKey } from '#consul';
-import { clusterNamesOf, findTaskGroup, nodeAddressesOf, overlappingNetwork } from '#model';
+import { clusterNamesOf, findTaskGroup, networkHas, nodeAddressesOf, overlappingNetwork } from '#model';
 import { mayConnect, type NetworkCaller, NetworkView, planNames, zonesOf } from '#network';
 import { networkSettings, type StateReader } from '#state';
-import { endpointOf, entriesOf, peerOf, withLinkedNamespaces } from './entries.ts';
+import type { ServerFacts } from './egress-view.ts';
+import { endpointOf, entriesOf, isGuest, peerOf, withLinkedNamespaces } from './entries.ts';
 import { guestAccess } from './explain-guest.ts';
 import { judgeOutside, type OutsideTarget } from './explain-outside.ts';
 import { linkBetween } from './status.ts';
@@ -29,6 +30,7 @@ interface Question {
   /** A name or address, with or without a port, and optionally `/udp` or `/tcp`. */
   readonly target: string;
   readonly mayRead: (namespace: string) => boolean;
+  readonly servers: ServerFacts;
 }
 
 /** What the cluster state says about a connection. */
@@ -49,7 +51,16 @@ export function expectConnection(state: StateReader, alloc: Allocation, question
     isUdp: question.target.endsWith('/udp'),
   };
   const source = endpointOf(state, state.byIndex('networkAddresses', 'alloc', alloc.ID)[0]);
-  if (source) return { target, ...expectFrom(state, source, { ...question, ...target }) };
+  const judge = (): Step => step(...judgeOutside(state, alloc, { ...question, ...target }));
+  if (source) return { target, ...expectFrom(state, source, { ...question, ...target, judge }) };
+  const isInside = target.host.endsWith('.consul') || networkHas(networkSettings(state).Range, target.host);
+  if (!isInside && isGuest(alloc) && /[.:]|^localhost$/.test(target.host)) {
+    const rule = judge();
+    // A trial from the host's network has the node's access, so it can't be trusted with a name.
+    const hasNetwork = findTaskGroup(alloc.Job, alloc.TaskGroup)?.Networks?.[0]?.Mode === 'bridge';
+    const mayTry = rule.OK && (hasNetwork || isIP(target.host) !== 0);
+    return { target, steps: [rule], ...(mayTry && { destination: { address: '', instances: [] } }) };
+  }
   return { target, ...expectFromGuest(state, alloc, { ...question, ...target }) };
 }
 
@@ -93,7 +104,7 @@ function expectFromGuest(
 function expectFrom(
   state: StateReader,
   source: NetworkEndpoint,
-  { host, port, mayRead }: Question & OutsideTarget,
+  { host, mayRead, judge }: Question & OutsideTarget & { readonly judge: () => Step },
 ): Omit<Expectation, 'target'> {
   const view = new NetworkView();
   for (const topic of withLinkedNamespaces(state, new Set([source.Namespace])))
@@ -111,7 +122,7 @@ function expectFrom(
     `${shortId(source)} has the address ${source.Address} in namespace "${source.Namespace}", network ${quoted(source.Networks)}`,
   );
   const outside = (): Omit<Expectation, 'target'> => {
-    const rule = step(...judgeOutside(state, source, { host, port }));
+    const rule = judge();
     return { steps: [first, rule], ...(rule.OK && { destination: { address: '', instances: [] } }) };
   };
   if (address === undefined) {

@@ -1,15 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import {
-  type Job,
-  MeshIntention,
-  make,
-  NetworkCursor,
-  type NetworkDelta,
-  NetworkResource,
-  TaskState,
-} from '@serai/api';
+import { type Job, MeshIntention, make, NetworkCursor, type NetworkDelta, NetworkResource, TaskState, featureAttribute } from '@serai/api';
 import { seededRandom } from '#base';
 import { tasksUpdated } from '#model';
 import { mayConnect, NetworkView, planNames } from '#network';
@@ -98,12 +90,17 @@ test('a lost allocation on a node that is down does not keep the range', () => {
 test("explain judges nodes' and outside addresses, and names a missing instance", () => {
   const state = new NetworkState();
   state.join('n1');
+  state.write((tx) => {
+    const node = tx.node('n1') ?? assert.fail();
+    tx.put('nodes', { ...node, Attributes: { ...node.Attributes, ...featureAttribute('egressRules') } });
+  });
   const web = state.run('n1', 'red', 'web');
   const inner = state.run('n1', 'red', 'inner', { Internal: true });
   const rows = [
-    [web, '192.168.0.100:8081', true, /is a node's address/],
-    [web, '192.168.0.100:25000', false, /dynamic port that no service of namespace "red" has/],
-    [web, '198.51.100.7:25000', true, /outside the cluster network/],
+    [web, '192.168.0.100:8081', true, /is an address of a node/],
+    [web, '192.168.0.100:4647', false, /egress -allow=nodes:4647 red$/],
+    [web, '192.168.0.100:25000', false, /deny 192.168.0.100:25000/],
+    [web, '198.51.100.7:25000', true, /is a public address/],
     [web, 'example.com:443', true, /outside the cluster network/],
     [web, '169.254.7.7', false, /link-local/],
     [web, '[2001:db8::1]:80', false, /IPv6/],
@@ -113,7 +110,7 @@ test("explain judges nodes' and outside addresses, and names a missing instance"
     [inner, '198.51.100.7', false, /internal = true/],
   ] as const;
   for (const [from, target, isReachable, text] of rows) {
-    const { steps } = expectConnection(state.snapshot, from, { target, mayRead: () => true });
+    const { steps } = expectConnection(state.snapshot, from, { target, mayRead: () => true, servers: { hosts: [], ports: [4647] } });
     assert.match(steps.at(-1)?.Text ?? '', text);
     assert.equal(
       steps.every(({ OK }) => OK),

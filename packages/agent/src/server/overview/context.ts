@@ -12,6 +12,7 @@ import type { ImageReplica } from '../images/replica.ts';
 import type { IngressNodes } from '../ingress/nodes.ts';
 import type { Keyring } from '../keyring/keyring.ts';
 import type { TaskAddressProbes } from '../machines/task-addresses.ts';
+import type { DenialReports } from '../network/denial-reports.ts';
 import type { Heartbeats } from '../nodes/heartbeats.ts';
 
 /** Server dependencies of the Overview.* RPC endpoints, which return aggregated views of the cluster. */
@@ -25,6 +26,7 @@ export interface OverviewContext extends CoreContext {
   readonly images: ImageReplica;
   readonly ingressNodes: IngressNodes;
   readonly taskAddresses: TaskAddressProbes;
+  readonly denialReports: DenialReports;
   readonly vaults: VaultClusters;
   readonly keyring: Keyring;
   readonly aclReplication: ReplicationStatus;

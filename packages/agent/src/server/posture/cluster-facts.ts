@@ -1,11 +1,18 @@
 // SPDX-License-Identifier: MPL-2.0
 // Collects the region's state for the security audit.
 
-import { consulAnonymousTokenId } from '@serai/api';
+import { consulAnonymousTokenId, egressOf } from '@serai/api';
 import { parsePolicy } from '#acl';
 import { allows, privilegesOf } from '#consul';
 import { meshBypasses } from '#mesh';
-import { checkJobInNamespace, findTaskGroup, mayLinger } from '#model';
+import {
+  checkJobInNamespace,
+  findTaskGroup,
+  isClientTerminal,
+  mayLinger,
+  obeysEgress,
+  whyUnenforced,
+} from '#model';
 import type { CatalogFacts, ClusterFacts, LingeringAlloc } from '#posture';
 import {
   type CatalogTokenRow,
@@ -49,6 +56,7 @@ export function auditInputFromState(state: StateReader): OfState {
       ),
     exposedValues: exposedValues(state),
     deniedJobs: deniedJobs(state),
+    unenforcedEgress: unenforcedEgress(state),
     lingeringAllocs: lingeringAllocs(state),
     sentinelPolicies: [...state.list('sentinelPolicies')],
     cas: [...state.list('pkiAuthorities')].map(({ ID, NotAfter, State }) => ({
@@ -69,7 +77,7 @@ function deniedJobs(state: StateReader): NonNullable<ClusterFacts['deniedJobs']>
   const namespaces = new Map([...state.list('namespaces')].map((namespace) => [namespace.Name, namespace]));
   return [...state.list('jobs')].flatMap((job) => {
     const namespace = namespaces.get(job.Namespace);
-    if (!namespace?.Capabilities && !namespace?.NodePoolConfiguration) return [];
+    if (!namespace?.Capabilities && !namespace?.NodePoolConfiguration && !namespace?.Egress) return [];
     const errors = versionsInUse(state, job).flatMap((version) =>
       checkJobInNamespace(version, namespace).map((error) =>
         version === job ? error : `version ${version.Version}, which is still in use: ${error}`,
@@ -77,6 +85,20 @@ function deniedJobs(state: StateReader): NonNullable<ClusterFacts['deniedJobs']>
     );
     const reason = errors.join('; ');
     return reason === '' ? [] : [{ job: job.ID, namespace: job.Namespace, reason }];
+  });
+}
+
+function unenforcedEgress(state: StateReader): NonNullable<ClusterFacts['unenforcedEgress']> {
+  return [...state.list('jobs')].flatMap(({ ID: job, Namespace: namespace }) => {
+    const egress = egressOf(state.namespace(namespace) ?? { Name: namespace });
+    for (const alloc of state.allocOutlinesIncludingPurged(namespace, job)) {
+      const group = findTaskGroup(alloc.Job, alloc.TaskGroup);
+      const isConfined = Boolean(alloc.Job?.ConfinedAs);
+      if (!group || isClientTerminal(alloc) || !obeysEgress(egress, isConfined)) continue;
+      const reason = whyUnenforced(state.node(alloc.NodeID), group, isConfined);
+      if (reason) return { job, namespace, node: alloc.NodeName, reason };
+    }
+    return [];
   });
 }
 

@@ -6,6 +6,7 @@ import type { Tx } from '../tx.ts';
 import { backupHistory } from './backup-history.ts';
 import { composeDefaults, projectRecords, startTimes } from './compose-projects.ts';
 import { confineNewNamespaces } from './confinement.ts';
+import { grantEgressInUse } from './egress-grants.ts';
 import { type Migration, schemaVersion } from './migration.ts';
 import { oneOffJobs } from './one-off-jobs.ts';
 import { rawExecGrants } from './raw-exec-grants.ts';
@@ -38,5 +39,6 @@ export function migrate(tx: Tx): void {
 export function raiseSchemaVersion(tx: Tx, release: string): void {
   if (schemaVersion(tx) >= currentSchemaVersion) return;
   confineNewNamespaces(tx);
+  grantEgressInUse(tx);
   tx.put('schema', { Version: currentSchemaVersion, Release: release });
 }

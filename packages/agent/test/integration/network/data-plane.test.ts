@@ -82,7 +82,7 @@ async function startNode(t: TestContext, { canAbort = true } = {}) {
   const log = Object.assign(Object.create(nullLogger), { warn: (text: string) => warnings.push(text) });
   const startAgent = (): ClusterMember =>
     new ClusterMember(
-      { directory: '/nonexistent', port: 4651, bridge: 'nomad', dynamicPorts: [20_000, 32_000] },
+      { directory: '/nonexistent', port: 4651, bridge: 'nomad' },
       {
         machine,
         log,

@@ -93,6 +93,11 @@ function Issue({ app, item }: AppProps & { readonly item: AttentionItem }): JSX.
       {item.Next !== '' && (
         <p>
           {strings.next} {item.Next}
+          {item.Kind === 'connection-denied' && (
+            <>
+              : <code>{item.Command}</code>
+            </>
+          )}
         </p>
       )}
     </Notice>

@@ -1,7 +1,17 @@
 // SPDX-License-Identifier: MPL-2.0
 // The namespaces page.
 
-import { make, Namespace, NamespaceCapabilities, NamespaceNodePoolConfiguration, routes } from '@serai/api';
+import {
+  egressOf,
+  formatEgressGrant,
+  make,
+  Namespace,
+  NamespaceCapabilities,
+  type NamespaceEgress,
+  NamespaceNodePoolConfiguration,
+  parseEgressGrant,
+  routes,
+} from '@serai/api';
 import type { JSX } from 'preact';
 import { client, to } from '../../app/index.ts';
 import { useLive } from '../../live/index.ts';
@@ -33,6 +43,35 @@ const driverField = (
   }),
 });
 
+const withEgress = (record: Namespace, change: Partial<NamespaceEgress>): Namespace => ({
+  ...record,
+  Egress: { ...egressOf(record), ...change },
+});
+
+const egressFields: readonly RecordField<Namespace>[] = [
+  {
+    label: strings.internet,
+    options: strings.internetOptions,
+    get: (record) => String(egressOf(record).Internet !== false),
+    set: (record, text) =>
+      withEgress(record, text === 'true' ? { Internet: true } : { Internet: false, ConfinedOnly: false }),
+  },
+  {
+    label: strings.grants,
+    hint: strings.grantsHint,
+    lines: 3,
+    get: (record) => (egressOf(record).Allow ?? []).map(formatEgressGrant).join('\n'),
+    set: (record, text) => withEgress(record, { Allow: (text.match(/\S+/g) ?? []).map(parseEgressGrant) }),
+  },
+  {
+    label: strings.egressScope,
+    hint: strings.egressScopeHint,
+    options: strings.egressScopeOptions,
+    get: (record) => String(egressOf(record).ConfinedOnly),
+    set: (record, text) => withEgress(record, { ConfinedOnly: text === 'true' }),
+  },
+];
+
 const kindWith = (quotas: readonly string[]): RecordKind<Namespace> => ({
   impact: 'namespace',
   strings,
@@ -60,6 +99,7 @@ const kindWith = (quotas: readonly string[]): RecordKind<Namespace> => ({
     },
     driverField('EnabledTaskDrivers', strings.drivers, strings.driversHint),
     driverField('DisabledTaskDrivers', strings.deniedDrivers, recordStrings.commaHint),
+    ...egressFields,
     metaField<Namespace>(),
   ],
   read: (name) => client().value(routes.namespaces.get, { params: { name } }),

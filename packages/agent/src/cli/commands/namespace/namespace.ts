@@ -14,6 +14,7 @@ import { formatKeyValue, heading } from '../../output/ui.ts';
 import type { Ui } from '../../terminal.ts';
 import { changeCommand, listCommand } from '../../verbs.ts';
 import { quotaLimitsText } from '../quota/limits.ts';
+import { egressText } from './egress.ts';
 
 /** The `serai namespace list` command. */
 export const list = listCommand({
@@ -72,6 +73,7 @@ function text(namespace: Namespace, ui: Ui): string {
     if (pools.Denied) rows.push(['Denied', list(pools.Denied, '')]);
     parts.push(`${heading(ui, 'Node Pool Configuration')}\n${formatKeyValue(rows)}`);
   }
+  if (namespace.Egress) parts.push(`${heading(ui, 'Outbound Rules')}\n${egressText(namespace.Egress)}`);
   return parts.join('\n\n');
 }
 

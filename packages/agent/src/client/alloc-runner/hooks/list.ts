@@ -5,6 +5,7 @@ import type { AllocHook } from '../alloc-hook.ts';
 import { allocDirHook } from './alloc-dir.ts';
 import { createdVolumesHook } from './created-volumes.ts';
 import { type CsiHookDependencies, csiVolumesHook } from './csi-volumes.ts';
+import { type EgressHookDependencies, egressHook } from './egress.ts';
 import { type GuestHookDependencies, guestHook } from './guest.ts';
 import { healthHook } from './health.ts';
 import { type MeshHookDependencies, meshHook } from './mesh.ts';
@@ -18,6 +19,7 @@ import { previousAllocHook } from './previous-alloc.ts';
 export interface AllocHookDependencies
   extends NetworkHookDependencies,
     CsiHookDependencies,
+    EgressHookDependencies,
     GuestHookDependencies,
     MeshHookDependencies {}
 
@@ -29,6 +31,7 @@ export const allocHooks = (deps: AllocHookDependencies): readonly AllocHook[] =>
   csiVolumesHook(deps),
   networkHook(deps),
   guestHook(deps),
+  egressHook(deps),
   meshHook(deps),
   healthHook,
 ];

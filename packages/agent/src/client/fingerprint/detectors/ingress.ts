@@ -9,5 +9,13 @@ import type { Fingerprinter } from '../fingerprinter.ts';
 export const ingressFingerprinter: Fingerprinter = {
   name: 'ingress',
   periodMs: 0,
-  detect: async ({ options }) => (options.ingress ? { attributes: { 'serai.ingress': 'true' } } : {}),
+  detect: async ({ options: { ingress } }) =>
+    ingress
+      ? {
+          attributes: {
+            'serai.ingress': 'true',
+            'serai.ingress.ports': `${ingress.httpPort},${ingress.httpsPort}`,
+          },
+        }
+      : {},
 };

@@ -10,12 +10,13 @@ import { fetchResultName, redactedSource } from '#artifact';
 import { AppError, type Clock, KeyedSemaphore, SafeDir, type SafeOwner, writeFileAtomic } from '#base';
 import type { TaskSetup } from '#drivers';
 import { isPushedImage, taskDirName } from '#model';
-import type { AllocNetworks } from '#network';
+import type { AllocEgress, AllocNetworks } from '#network';
 import { containerOwner } from '../../artifacts/container-owner.ts';
 import { installArtifact } from '../../artifacts/install.ts';
 import { followProgress } from '../../artifacts/progress.ts';
 import type { TaskDownloads } from '../../artifacts/task-downloads.ts';
 import type { NodeImages } from '../../images/node-images.ts';
+import type { EgressFeed } from '../../networks/egress-feed.ts';
 import { resolveAllocPath } from '../../task/alloc-path.ts';
 import { taskEnv } from '../../task/env-builder.ts';
 import { taskEvents } from '../../task/task-events.ts';
@@ -42,6 +43,7 @@ export interface ArtifactHookDependencies {
   readonly artifacts: TaskDownloads | undefined;
   /** Undefined if all tasks use the host network. */
   readonly networks?: AllocNetworks | undefined;
+  readonly outbound?: EgressFeed | undefined;
   /** Asks the servers for the addresses of all nodes. */
   readonly nodeAddresses?: (signal: AbortSignal) => Promise<readonly string[]>;
   /** Provides the files that were pushed to the servers. */
@@ -65,12 +67,17 @@ export function adoptArtifacts(taskStateDir: string): Promise<void> {
   });
 }
 
+/** Returns outbound rules in the form that the fetcher takes. */
+const byNetworks = ({ rules, places }: AllocEgress) =>
+  rules.map(({ to, ...rule }) => ({ ...rule, networks: 'place' in to ? places[to.place] : [to.network] }));
+
 /** Returns the function that downloads one artifact into its staging directory. */
 function stagingDownloader({
   artifacts,
   images,
   networks,
   nodeAddresses,
+  outbound,
   clock,
 }: ArtifactHookDependencies): (
   planned: PlannedDownload,
@@ -94,12 +101,15 @@ function stagingDownloader({
         return await images.unpack({ allocId: alloc.ID, reference: source, signal, report }, { into, owner });
       }
       if (!artifacts) throw new AppError('unsupported', 'this client cannot download artifacts');
-      const confinement = context.job.ConfinedAs
-        ? {
-            taskNetworks: networks?.taskNetworks() ?? [],
-            nodeAddresses: (await nodeAddresses?.(signal)) ?? [],
-          }
-        : undefined;
+      const egress = outbound?.egress.of(alloc.ID);
+      const confinement =
+        context.job.ConfinedAs || egress
+          ? {
+              taskNetworks: networks?.taskNetworks() ?? [],
+              nodeAddresses: (await nodeAddresses?.(signal)) ?? [],
+              ...(egress && { outbound: { namespace: alloc.Namespace, rules: byNetworks(egress) } }),
+            }
+          : undefined;
       const progress = followProgress(redactedSource(source), { clock, report });
       await artifacts.downloader
         .get(

@@ -12,17 +12,22 @@ import type { TaskContext, TaskHook, TaskRun } from '../../task/task-hook.ts';
 type Source = Omit<GuestSource, 'task'>;
 
 /** A container's engine may be away for a while. The task's end stops the attempts. */
-const untilKnown = { everyMs: 2_000, when: () => true };
+export const untilKnown = { everyMs: 2_000, when: () => true };
 
 const onHost = ({ user }: TaskSetup, cgroup = ''): Source => ({ cgroup, uid: user?.uid ?? 0 });
 
-async function sourceOf({ process, setup }: TaskRun): Promise<Source> {
-  const network = await process.network?.();
-  if (typeof network === 'object' && isIPv4(network.address)) return { address: network.address };
+/** Returns the v2 cgroup of a running task, or ''. */
+export async function cgroupOf({ process }: TaskRun): Promise<string> {
   const freezer = await process.freezer?.();
   // With both hierarchies, a container has the same path in each.
   const cgroup = freezer && dirname(freezer).replace('/cgroup/freezer/', '/cgroup/unified/');
-  return onHost(setup, cgroup && existsSync(join(cgroup, 'cgroup.freeze')) ? cgroup : '');
+  return cgroup && existsSync(join(cgroup, 'cgroup.freeze')) ? cgroup : '';
+}
+
+async function sourceOf(run: TaskRun): Promise<Source> {
+  const network = await run.process.network?.();
+  if (typeof network === 'object' && isIPv4(network.address)) return { address: network.address };
+  return onHost(run.setup, await cgroupOf(run));
 }
 
 /** Creates the task hook that registers a task with the node's guests. A confined process starts only once its rules are in place. */

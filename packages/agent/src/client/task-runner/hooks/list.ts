@@ -8,6 +8,7 @@ import type { HostReader } from '../../host/host-reader.ts';
 import type { CredentialNotices } from '../../identity/credential-notices.ts';
 import type { IdentitySigner } from '../../identity/identity-signer.ts';
 import type { TaskApi } from '../../identity/task-api.ts';
+import type { EgressFeed } from '../../networks/egress-feed.ts';
 import type { TaskHook } from '../../task/task-hook.ts';
 import type { TemplateDependencies } from '../../templates/task-templates.ts';
 import type { TaskVaults } from '../../vault/task-vaults.ts';
@@ -20,6 +21,7 @@ import { csiPluginHook } from './csi-plugin.ts';
 import { type JobDependencyHookDependencies, jobDependenciesHook } from './dependencies.ts';
 import { devicesHook } from './devices.ts';
 import { dispatchPayloadHook } from './dispatch-payload.ts';
+import { egressSourceHook } from './egress.ts';
 import { envReferencesHook } from './env-references.ts';
 import { guestSourceHook } from './guest-source.ts';
 import { identityHooks } from './identity.ts';
@@ -64,6 +66,7 @@ export interface TaskHookDependencies
   /** Undefined if all tasks use the host network. */
   readonly networks: AllocNetworks | undefined;
   readonly guests?: Guests | undefined;
+  readonly outbound?: EgressFeed | undefined;
   /** Undefined if this client offers no devices. */
   readonly devices: DeviceSource | undefined;
 }
@@ -79,6 +82,7 @@ export const taskHooks = (
   resolverHook(deps),
   networkHook(deps),
   guestSourceHook(deps),
+  egressSourceHook(deps),
   volumeGateHook(deps),
   newVolumesHook,
   volumeMountsHook(deps),

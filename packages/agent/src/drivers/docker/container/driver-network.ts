@@ -48,9 +48,11 @@ export function containerNetworkOf(
   { ipv6, ports }: ContainerAddressing = { ipv6: false, ports: {} },
 ): DriverNetwork | string {
   const all = Object.entries(NetworkSettings?.Networks ?? {});
-  for (const [name, { IPAddress, GlobalIPv6Address }] of all) {
+  for (const [name, { IPAddress, GlobalIPv6Address, MacAddress: mac }] of all) {
     const address = ipv6 ? GlobalIPv6Address : IPAddress || GlobalIPv6Address;
-    if (address) return { address, advertised: ipv6 || !defaultNetworks.includes(name), ports };
+    const addresses = [IPAddress, GlobalIPv6Address].flatMap((each) => each || []);
+    const advertised = ipv6 || !defaultNetworks.includes(name);
+    if (address) return { address, advertised, ports, ...(mac && { link: { mac, addresses } }) };
   }
   const names = all.map(([name]) => name).join(', ');
   if (ipv6 && names !== '')

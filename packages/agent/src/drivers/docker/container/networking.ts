@@ -37,15 +37,16 @@ export function containerNetworking(config: DockerTaskConfig, task: TaskStart): 
   if (shares || mode === 'none')
     return { container: hostnameOf(config), host: { ...host, ...dns }, networkingConfig: {}, env: {} };
   const ports = containerPorts(config, task);
+  const mac = task.macAddress ?? config.mac_address;
   return {
     container: {
       ...hostnameOf(config),
       ExposedPorts: ports.ExposedPorts,
       // Before API 1.44 the daemon reads the address only from here, and ignores that of the endpoint.
-      ...(config.mac_address === '' ? {} : { MacAddress: config.mac_address }),
+      ...(mac === '' ? {} : { MacAddress: mac }),
     },
     host: { ...host, ...dns, PortBindings: ports.PortBindings },
-    networkingConfig: endpointOf(config, mode),
+    networkingConfig: endpointOf({ ...config, mac_address: mac }, mode),
     env: ports.env,
   };
 }

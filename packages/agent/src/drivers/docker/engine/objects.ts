@@ -19,6 +19,7 @@ export type ContainerState = Static<typeof ContainerState>;
 const ContainerAddress = struct('ContainerAddress', {
   IPAddress: opt(str),
   GlobalIPv6Address: opt(str),
+  MacAddress: opt(str),
 });
 
 /** `SandboxKey` is the path of the container's network namespace. */

@@ -40,6 +40,7 @@ const issueKinds = {
   'alloc-starting': { severity: 'varies' },
   'check-failing': { severity: 'varies' },
   'check-flapping': { severity: 'varies' },
+  'connection-denied': { severity: 'varies' },
   'evaluation-failed': { severity: 'medium' },
   'job-concentrated': { severity: 'varies' },
   'job-down': {

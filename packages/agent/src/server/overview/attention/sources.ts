@@ -17,6 +17,7 @@ import { silentNodes, unreachableNodes } from '../status/unreachable.ts';
 import { backupIssues } from './backups.ts';
 import { closedRouteIssues } from './closed-routes.ts';
 import { ConcentrationFinder } from './concentration.ts';
+import { denialIssues } from './denials.ts';
 import { certificateIssues, tokenIssues } from './expiry.ts';
 import { gitSourceIssues } from './git-sources.ts';
 import { imageIssues } from './images.ts';
@@ -156,6 +157,7 @@ export class IssueSources {
       ...this.#ofNames(state),
       ...this.#concentration.issues(state, groups),
       ...sharedWriteIssues(groups),
+      ...denialIssues(state, this.#context.denialReports.list(state)),
     ];
     return [...causes, ...others.filter((issue) => !isSuppressed(issue, active.get(jobOf(issue)) ?? []))];
   }

@@ -5,6 +5,8 @@ import {
   ACLPolicy,
   type ChangeImpact,
   decode,
+  egressOf,
+  formatEgressGrant,
   Namespace,
   needsConsent,
   Overview_ChangeImpact,
@@ -275,7 +277,20 @@ function ofNamespace(before: Namespace | undefined, after: Namespace): string[] 
   );
   if (users?.length) lifted.push(`its tenants may also run tasks as ${users.join(', ')}`);
   if (before.Quota && !after.Quota) lifted.unshift(`it loses the quota ${before.Quota}`);
+  lifted.push(...ofEgress(before, after));
   return [...lifted, ...ofDefaultPool(before.NodePoolConfiguration, after.NodePoolConfiguration)];
+}
+
+function ofEgress(before: Namespace, { Egress: now }: Namespace): string[] {
+  if (!now) return [];
+  const was = egressOf(before);
+  const known = (was.Allow ?? []).map(formatEgressGrant);
+  const added = (now.Allow ?? []).map(formatEgressGrant).filter((grant) => !known.includes(grant));
+  if (was.Internet === false && now.Internet !== false) added.unshift('the internet');
+  return [
+    ...(added.length > 0 ? [`its tasks may also connect to ${added.join(', ')}`] : []),
+    ...(now.ConfinedOnly && !was.ConfinedOnly ? ['only its confined jobs obey its outbound rules'] : []),
+  ];
 }
 
 type Pools = Namespace['NodePoolConfiguration'];

@@ -29,7 +29,7 @@ function blockListOf(networks: readonly string[]): BlockList {
 }
 
 function outboundError(confinement: Confinement | undefined, what: string, target: string): AppError {
-  const command = `serai namespace egress ${shellQuote(`-allow=${target}`)} ${confinement?.outbound?.namespace}`;
+  const command = `serai namespace egress -allow=${shellQuote(target)} ${confinement?.outbound?.namespace}`;
   return new AppError(
     'denied',
     `${what} is at ${target}, which the namespace's outbound rules deny. An operator can allow it: ${command}`,

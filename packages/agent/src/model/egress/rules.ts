@@ -129,7 +129,7 @@ export function allowsEgress(
 export function allowEgressCommand(namespace: string, { address, port, place }: EgressTarget): string {
   const To = place === 'node' ? 'nodes' : address;
   const grant = formatEgressGrant({ To, Ports: port ? [String(port)] : null });
-  return `serai namespace egress ${shellQuote(`-allow=${grant}`)} ${namespace}`;
+  return `serai namespace egress -allow=${shellQuote(grant)} ${namespace}`;
 }
 
 /** Returns the destination of a denial. */

@@ -32,7 +32,7 @@ export class Denials {
   /** The kernel's counters at the last reading. */
   #counters = new Map<string, number>();
 
-  /** Adds what the output of `nft list set` has counted since the last reading. */
+  /** Adds what the output of `nft list sets` has counted since the last reading. */
   read(
     listing: string,
     senders: readonly Sender[],

@@ -6,9 +6,8 @@ import { canFilterFrames } from '../bridge-network.ts';
 import { cgroupProbe } from '../cluster/guest-host.ts';
 import { digest } from '../cluster/rules.ts';
 import type { NetworkHost } from '../network-host.ts';
-import { HostNftTable, nftCommand } from '../nft.ts';
+import { HostNftTable } from '../nft.ts';
 import type { NftTable } from '../nft-table.ts';
-import { denialSetName } from './denials.ts';
 import type { EgressSource, Sender } from './senders.ts';
 
 const rulesProbe = `add table inet serai_probe
@@ -108,11 +107,9 @@ export class EgressHost {
     this.#containers = containers;
   }
 
-  /** Returns the listing of these allocations' denials, or undefined if their sets are gone. */
-  async listDenials(senders: readonly Sender[]): Promise<string | undefined> {
-    const sets = senders.flatMap(({ allocId }) => ['ip', 'ip6'].map((ip) => denialSetName(allocId, ip)));
-    const script = sets.map((set) => `list set ${this.#name} ${set}\n`).join('');
-    const { exitCode, stdout } = await this.#machine.run(nftCommand(script));
+  /** Returns the listing of the table's sets, without its maps, or undefined if it is gone. */
+  async listSets(): Promise<string | undefined> {
+    const { exitCode, stdout } = await this.#machine.run({ file: 'nft', args: [`list sets table ${this.#name}`] });
     return exitCode === 0 ? stdout : undefined;
   }
 }

@@ -277,7 +277,7 @@ export class NodeEgress {
   }
 
   async #readDenials(): Promise<void> {
-    const listing = this.#ruled.length > 0 ? await this.#host.listDenials(this.#ruled) : undefined;
+    const listing = this.#ruled.length > 0 ? await this.#host.listSets() : undefined;
     if (listing === undefined) return;
     const places = this.#places();
     const nowMs = this.#deps.clock.nowMs();

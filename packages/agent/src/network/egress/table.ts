@@ -59,8 +59,14 @@ const sourcesOf = (senders: readonly Sender[]): EgressSource[] =>
   senders.flatMap(({ sources }) => sources ?? []);
 const cgroupsOf = (senders: readonly Sender[]): string[] =>
   sourcesOf(senders).flatMap(({ cgroup }) => (cgroup ? `"${cgroup}"` : []));
-const byCgroup = (match: string): string[] =>
-  cgroupLevels.map((level) => `socket cgroupv2 level ${level} ${match}`);
+const byCgroup = (map: string): string[] =>
+  cgroupLevels.map((level) => `socket cgroupv2 level ${level} vmap @${map}`);
+/** Cgroups are always in maps, which are not listed with the denials: nft searches the whole hierarchy to print each one. */
+const cgroupMap = (cgroups: readonly string[], verdict: string, onChange: 'refill' | 'keep'): NftSet => ({
+  type: 'cgroupsv2 : verdict',
+  elements: cgroups.map((cgroup) => `${cgroup} : ${verdict}`),
+  onChange,
+});
 /** The connection mark that hands the decision to the input chain. */
 const markOf = ({ allocId }: Sender): string => `0x${digest(allocId).slice(0, 8)}`;
 
@@ -147,7 +153,7 @@ function addRules(
  */
 function addListeners({ sets, chains }: Parts, namespace: string, cgroups: readonly string[]): string {
   const name = `listeners_${digest(namespace)}`;
-  sets.set(name, { type: 'cgroupsv2', elements: cgroups, onChange: 'refill' });
+  sets.set(name, cgroupMap(cgroups, `goto ${name}_found`, 'refill'));
   const remember = families.map(({ ip, type }) => {
     const options = 'flags dynamic, timeout; timeout 2m; gc-interval 1m; size 1024;';
     sets.set(`${name}_${ip}`, { type: `${type} . inet_service`, options, elements: [], onChange: 'keep' });
@@ -155,7 +161,7 @@ function addListeners({ sets, chains }: Parts, namespace: string, cgroups: reado
   });
   chains.set(`${name}_found`, { rules: [...remember, 'accept'] });
   const rules = [
-    ...byCgroup(`@${name} goto ${name}_found`),
+    ...byCgroup(name),
     // Matches any other listener.
     'socket wildcard { 0, 1 } return',
     ...families.map(({ ip }) => `${ip} daddr . tcp dport @${name}_${ip} accept`),
@@ -215,8 +221,8 @@ function addSources({ sets, chains }: Parts, { ruled, senders, matchesCgroups }:
   const elements = [...cgroups.elements, ...Array.from(exempt, (cgroup) => `${cgroup} : accept`)];
   sets.set('cgroups', { ...cgroups, elements, onChange: 'refill' });
   // A socket keeps its cgroup when it is passed on and outlives its task.
-  sets.set('former_cgroups', { type: 'cgroupsv2', elements: cgroupsOf(ruled), onChange: 'keep' });
-  const leaving = [...notFirst, ...byCgroup('vmap @cgroups'), ...byCgroup('@former_cgroups drop')];
+  sets.set('former_cgroups', cgroupMap(cgroupsOf(ruled), 'drop', 'keep'));
+  const leaving = [...notFirst, ...byCgroup('cgroups'), ...byCgroup('former_cgroups')];
   chains.set(...nftChain('leaving', 'filter hook output priority -150', leaving));
 }
 

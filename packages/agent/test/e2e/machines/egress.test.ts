@@ -42,7 +42,7 @@ const reaching =
   (caller: Caller): string[] =>
     ['own-port', 'own-static', 'own-published', 'own-loopback', 'own-container', ...open].filter((name) => {
       if (name.includes('loopback')) return isOnHost(caller);
-      if (name === 'own-container') return isOnHost(caller) || (caller.driver !== 'podman' && caller.mode === 'default');
+      if (name === 'own-container') return caller.mode !== 'cluster';
       return !name.endsWith('6') || hasIpv6(caller);
     });
 

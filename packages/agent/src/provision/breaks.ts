@@ -47,6 +47,10 @@ const jobBreaks: readonly Break<Job>[] = [
     text: 'Tenants will need a grant for raw_exec, which the upgrade gives these namespaces. Add it to enabled_task_drivers in their files, as ["*", "raw_exec"] if they have no list',
   },
   {
+    affects: (job) => Boolean(job.ConfinedAs),
+    text: 'Tenants will no longer reach cloud metadata services, or the addresses of other namespaces\' containers. They keep private networks and the nodes. After the upgrade, grant more with "serai namespace egress"',
+  },
+  {
     affects: (job) => runToCompletion(jobMistakes(job)).length > 0,
     text: 'A setting that loses data or can never work will be rejected once the job is submitted as a new one. After the upgrade, "job validate" names it',
   },

@@ -251,6 +251,9 @@ const faults: Readonly<Record<string, Partial<ClusterFacts>>> = {
     rawExecExposures: [{ namespace: 'dev', submitters: ['token c3a1b2d4'], nodes: ['a'] }],
   },
   'namespace-exempt': { exemptNamespaces: { dev: 'confine-tenants' } },
+  'egress-unenforced': {
+    unenforcedEgress: [{ namespace: 'dev', job: 'web', node: 'a', reason: 'its node needs nftables' }],
+  },
   'tenant-network': { openNetworkJobs: ['dev/web'] },
   'deleted-references': { leftovers: [{ object: 'policy old', references: ['token c3a1b2d4'] }] },
   'ingress-reservation': { unreservedHosts: [{ Name: 'shop.example.com', Namespace: 'dev' }] },
@@ -531,11 +534,11 @@ test('notes report pending reboots and old software, and change nothing else in 
 
   assert.deepEqual(
     few?.map(({ Check }) => Check),
-    ['server-disk'],
+    ['server-disk', 'egress-grants'],
   );
   assert.deepEqual(
     all?.map(({ Check }) => Check),
-    ['server-disk', 'reboot-pending', 'build-age', 'nodejs-age'],
+    ['server-disk', 'egress-grants', 'reboot-pending', 'build-age', 'nodejs-age'],
   );
   assert.deepEqual(old, current);
   assert.deepEqual(

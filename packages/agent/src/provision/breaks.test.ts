@@ -36,6 +36,7 @@ test('an upgrade names the jobs and Git sources that each breaking change affect
       'default/sticky',
       'default/pinned',
       'team/tenant',
+      'team/tenant',
       'default/shop',
       'plain',
     ],

@@ -5,6 +5,8 @@ import assert from 'node:assert/strict';
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import { dirname, join, normalize } from 'node:path';
 import { test } from 'node:test';
+import { systemRandom } from '#base';
+import { parseNamespace } from '#jobspec';
 import { parseExpectations, parsePolicy } from '../../src/acl/index.ts';
 import { seededRandom } from '../../src/base/index.ts';
 import { apiFlags } from '../../src/cli/api-flags.ts';
@@ -140,6 +142,8 @@ const frames: Readonly<Record<string, (text: string) => string>> = {
 
 /** Parsers for the HCL blocks that are not jobs. */
 const aclReaders: Readonly<Record<string, (text: string, source: { name: string }) => unknown>> = {
+  'hcl namespace': (source, { name }) =>
+    parseNamespace({ source, filename: name, json: false }, systemRandom),
   'hcl policy': parsePolicy,
   'hcl policy-test': parseExpectations,
   'hcl intentions': (source, { name }) =>

@@ -13,8 +13,14 @@ const senderOf = (namespace: string) => ({
   sources: [],
 });
 
-function read(denials: Denials, namespace: string, counts: readonly (readonly [port: number, packets: number])[]): void {
-  const elements = counts.map(([port, packets]) => `10.0.0.5 . tcp . ${port} counter packets ${packets} bytes 60 expires 59m`);
+function read(
+  denials: Denials,
+  namespace: string,
+  counts: readonly (readonly [port: number, packets: number])[],
+): void {
+  const elements = counts.map(
+    ([port, packets]) => `10.0.0.5 . tcp . ${port} counter packets ${packets} bytes 60 expires 59m`,
+  );
   const listing = `\tset ${denialSetName(namespace, 'ip')} {\n\t\telements = { ${elements.join(',\n')} }\n\t}\n`;
   denials.read(listing, [senderOf(namespace)], { nowMs: 0, placeOf: () => 'private' });
 }
@@ -30,7 +36,11 @@ test('counts add up across a flush, and expire after an hour', () => {
 test("a port scan displaces only its own namespace's denials", () => {
   const denials = new Denials();
   read(denials, 'blue', [[5432, 1]]);
-  read(denials, 'red', Array.from({ length: 100 }, (_, port) => [port, 1] as const));
+  read(
+    denials,
+    'red',
+    Array.from({ length: 100 }, (_, port) => [port, 1] as const),
+  );
   const all = denials.list(0, () => true);
   assert.deepEqual([all.length, all[0]?.Namespace], [65, 'blue']);
 });

@@ -109,7 +109,10 @@ export class EgressHost {
 
   /** Returns the listing of the table's sets, without its maps, or undefined if it is gone. */
   async listSets(): Promise<string | undefined> {
-    const { exitCode, stdout } = await this.#machine.run({ file: 'nft', args: [`list sets table ${this.#name}`] });
+    const { exitCode, stdout } = await this.#machine.run({
+      file: 'nft',
+      args: [`list sets table ${this.#name}`],
+    });
     return exitCode === 0 ? stdout : undefined;
   }
 }

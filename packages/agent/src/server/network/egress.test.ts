@@ -9,7 +9,8 @@ import { jobVersionOf, raiseSchemaVersion, upsertNamespaces } from '#state';
 import { mockJob, mockNode, NetworkState } from '#testing';
 import { egressView } from './egress-view.ts';
 
-const source = 'name = "red"\negress {\n internet = false\n allow {\n to = "10.0.0.5"\n ports = [5432, "80-81"]\n }\n}';
+const source =
+  'name = "red"\negress {\n internet = false\n allow {\n to = "10.0.0.5"\n ports = [5432, "80-81"]\n }\n}';
 const strict = parseNamespace({ source, filename: 'red.hcl', json: false }, systemRandom);
 const plain = (Name: string): Namespace => make(Namespace, { Name });
 
@@ -45,11 +46,21 @@ test("a file's block binds all jobs, and an update without one keeps it", () => 
 test("a mode that can't enforce the rules is refused under a block, and such a node is named", () => {
   const job = mockJob();
   const group = job.TaskGroups?.[0] ?? assert.fail();
-  const inCni = { ...job, TaskGroups: [{ ...group, Networks: [make(NetworkResource, { Mode: 'cni/lan' })] }] };
-  assert.match(checkJobInNamespace(inCni, strict).join(), /can't be enforced with the network mode "cni\/lan"/);
+  const inCni = {
+    ...job,
+    TaskGroups: [{ ...group, Networks: [make(NetworkResource, { Mode: 'cni/lan' })] }],
+  };
+  assert.match(
+    checkJobInNamespace(inCni, strict).join(),
+    /can't be enforced with the network mode "cni\/lan"/,
+  );
   assert.deepEqual([checkJobInNamespace(inCni, plain('red')), checkJobInNamespace(job, strict)], [[], []]);
-  const onNode = (Attributes: Record<string, string>) => whyUnenforced({ ...mockNode(), Attributes }, group, true);
+  const onNode = (Attributes: Record<string, string>) =>
+    whyUnenforced({ ...mockNode(), Attributes }, group, true);
   assert.match(onNode({}) ?? '', /nftables/);
   assert.match(onNode(featureAttribute('egressRules')) ?? '', /cgroup v2/);
-  assert.equal(onNode({ ...featureAttribute('egressRules'), ...featureAttribute('hostEgressRules') }), undefined);
+  assert.equal(
+    onNode({ ...featureAttribute('egressRules'), ...featureAttribute('hostEgressRules') }),
+    undefined,
+  );
 });

@@ -21,7 +21,11 @@ function explaining(target: string, mayExec = false) {
     Port: 5432,
   });
   state.write((tx) => tx.put('services', service));
-  const expected = expectConnection(state.snapshot, app, { target, servers: { hosts: [], ports: [] }, mayRead: (name) => name === 'red' });
+  const expected = expectConnection(state.snapshot, app, {
+    target,
+    servers: { hosts: [], ports: [] },
+    mayRead: (name) => name === 'red',
+  });
   const plan = planTrial(state.snapshot, expected, { mayExec });
   return {
     plan,

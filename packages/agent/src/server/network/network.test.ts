@@ -1,7 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Job, MeshIntention, make, NetworkCursor, type NetworkDelta, NetworkResource, TaskState, featureAttribute } from '@serai/api';
+import {
+  featureAttribute,
+  type Job,
+  MeshIntention,
+  make,
+  NetworkCursor,
+  type NetworkDelta,
+  NetworkResource,
+  TaskState,
+} from '@serai/api';
 import { seededRandom } from '#base';
 import { tasksUpdated } from '#model';
 import { mayConnect, NetworkView, planNames } from '#network';
@@ -110,7 +119,11 @@ test("explain judges nodes' and outside addresses, and names a missing instance"
     [inner, '198.51.100.7', false, /internal = true/],
   ] as const;
   for (const [from, target, isReachable, text] of rows) {
-    const { steps } = expectConnection(state.snapshot, from, { target, mayRead: () => true, servers: { hosts: [], ports: [4647] } });
+    const { steps } = expectConnection(state.snapshot, from, {
+      target,
+      mayRead: () => true,
+      servers: { hosts: [], ports: [4647] },
+    });
     assert.match(steps.at(-1)?.Text ?? '', text);
     assert.equal(
       steps.every(({ OK }) => OK),

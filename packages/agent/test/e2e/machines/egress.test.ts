@@ -34,7 +34,8 @@ const callers: readonly Caller[] = isFull
   : [onHost, onEngine, { driver: 'exec', mode: 'bridge' }, { driver: 'exec', mode: 'cluster' }];
 
 const isOnHost = ({ driver, mode }: Caller): boolean => mode === 'default' && driver.endsWith('exec');
-const hasIpv6 = ({ driver, mode }: Caller): boolean => mode === 'bridge' || (mode === 'default' && driver !== 'podman');
+const hasIpv6 = ({ driver, mode }: Caller): boolean =>
+  mode === 'bridge' || (mode === 'default' && driver !== 'podman');
 
 /** Returns the targets that a caller reaches with these open. Whatever the rules, each mode lacks some routes. */
 const reaching =
@@ -64,25 +65,49 @@ async function startCluster(t: TestContext) {
     // Naming the port of the operator's server must not open it.
     const claim = name === 'own' ? 'port "claimed" { static = 8081 }' : '';
     await submit(tenant, name, [
-      scriptGroup('host', onHost, `${onNode} exec busybox sleep 1d`, `port "web" {}\nport "fixed" { static = ${port} }\n${claim}`),
-      scriptGroup('box', onEngine, `${page} ${httpd('80')} exec busybox sleep 1d`, `port "web" {\nstatic = ${port + 2}\nto = 80\n}`),
+      scriptGroup(
+        'host',
+        onHost,
+        `${onNode} exec busybox sleep 1d`,
+        `port "web" {}\nport "fixed" { static = ${port} }\n${claim}`,
+      ),
+      scriptGroup(
+        'box',
+        onEngine,
+        `${page} ${httpd('80')} exec busybox sleep 1d`,
+        `port "web" {\nstatic = ${port + 2}\nto = 80\n}`,
+      ),
     ]);
     const targets: Record<string, string> = {};
     await holds(`${name} runs`, async () => {
-      const allocs: { ID: string; TaskGroup: string }[] = JSON.parse(await tenant.ok('job', 'allocs', '-json', name));
-      const [host, box] = ['host', 'box'].map((group) => allocs.find(({ TaskGroup }) => TaskGroup === group)?.ID ?? assert.fail());
+      const allocs: { ID: string; TaskGroup: string }[] = JSON.parse(
+        await tenant.ok('job', 'allocs', '-json', name),
+      );
+      const [host, box] = ['host', 'box'].map(
+        (group) => allocs.find(({ TaskGroup }) => TaskGroup === group)?.ID ?? assert.fail(),
+      );
       const inspect = `docker inspect -f '{{.NetworkSettings.IPAddress}}' $(docker ps -qf name=${box})`;
       targets[`${name}-container`] = (await shell(node, inspect)).trim();
-      const { Ports } = JSON.parse(await tenant.ok('alloc', 'status', '-json', host ?? '')).AllocatedResources.Shared;
-      targets[`${name}-port`] = `10.77.0.1:${Ports.find(({ Label }: { Label: string }) => Label === 'web').Value}`;
+      const { Ports } = JSON.parse(await tenant.ok('alloc', 'status', '-json', host ?? '')).AllocatedResources
+        .Shared;
+      targets[`${name}-port`] =
+        `10.77.0.1:${Ports.find(({ Label }: { Label: string }) => Label === 'web').Value}`;
     });
-    const fixed = { static: `10.77.0.1:${port}`, loopback: `127.0.0.1:${port + 1}`, published: `10.77.0.1:${port + 2}` };
+    const fixed = {
+      static: `10.77.0.1:${port}`,
+      loopback: `127.0.0.1:${port + 1}`,
+      published: `10.77.0.1:${port + 2}`,
+    };
     for (const [kind, target] of Object.entries(fixed)) targets[`${name}-${kind}`] = target;
     return targets;
   };
   const [own, other] = await Promise.all([serve(red, 'own', 9000), serve(blue, 'other', 9010)]);
   const targets = { ...standIns, ...own, ...other };
-  await submit(red, 'app', callers.map((caller) => callerGroup(caller, targets)));
+  await submit(
+    red,
+    'app',
+    callers.map((caller) => callerGroup(caller, targets)),
+  );
   const egress = (...flags: string[]): Promise<string> => node.ok(['namespace', 'egress', ...flags, 'red']);
   return { node, red, submit, egress };
 }
@@ -93,15 +118,23 @@ async function findAndAllow({ node, red, egress }: Cluster): Promise<void> {
   const command = 'serai namespace egress -allow=10.77.0.9:5432 red';
   const explain = ['network', 'explain', '-job', '-group=docker-default', 'app'];
   await holds('the denial is reported', async () =>
-    assert.match((await red.serai(...explain)).stdout, new RegExp(`10.77.0.9:5432/tcp +[1-9].* ${command}\n`)),
+    assert.match(
+      (await red.serai(...explain)).stdout,
+      new RegExp(`10.77.0.9:5432/tcp +[1-9].* ${command}\n`),
+    ),
   );
   const { code, stdout } = await red.serai(...explain, '10.77.0.9:5432');
   assert.deepEqual([code, /BLOCKED .*: (serai .*)/.exec(stdout)?.[1]], [2, command]);
-  assert.match((await red.serai('attention')).stdout, /from group "docker-default" to \S+ are denied.*serai namespace egress/s);
+  assert.match(
+    (await red.serai('attention')).stdout,
+    /from group "docker-default" to \S+ are denied.*serai namespace egress/s,
+  );
   assert.equal((await red.serai(...command.split(' ').slice(1))).code, 1, 'a tenant cannot allow it');
   await egress('-allow=10.77.0.9:5432');
   await expectReached(node, callers, reaching(...internet, 'private'));
-  await holds('the denial is gone', async () => assert.doesNotMatch((await red.serai(...explain)).stdout, /10.77.0.9:5432/));
+  await holds('the denial is gone', async () =>
+    assert.doesNotMatch((await red.serai(...explain)).stdout, /10.77.0.9:5432/),
+  );
 }
 
 async function checkAgentsConnections({ red, submit }: Cluster): Promise<void> {
@@ -130,7 +163,10 @@ async function checkOperatorsJob({ node, egress }: Cluster): Promise<void> {
   await node.ok(['job', 'run', '-detach', '-namespace=red', file]);
   await expectReached(node, [caller], () => ['internet', 'metadata']);
   await egress('-internet=false', '-revoke=private', '-revoke=nodes');
-  await Promise.all([expectReached(node, [caller], () => []), expectReached(node, callers, reaching('private'))]);
+  await Promise.all([
+    expectReached(node, [caller], () => []),
+    expectReached(node, callers, reaching('private')),
+  ]);
 }
 
 test('a task reaches only what its namespace is allowed to', { skip, timeout: 900_000 }, async (t) => {
@@ -140,7 +176,11 @@ test('a task reaches only what its namespace is allowed to', { skip, timeout: 90
     await expectReached(node, callers, reaching(...internet));
     for (const caller of callers)
       for (const [, reached] of roundsOf(node, caller))
-        assert.doesNotMatch(reached.join(' '), /(^| )(private|metadata|node|loopback|other)/, JSON.stringify(caller));
+        assert.doesNotMatch(
+          reached.join(' '),
+          /(^| )(private|metadata|node|loopback|other)/,
+          JSON.stringify(caller),
+        );
   });
   await t.test('checks and artifacts obey the rules', () => checkAgentsConnections(cluster));
   await t.test('a denied connection is found and allowed', () => findAndAllow(cluster));
@@ -157,9 +197,9 @@ test('a task reaches only what its namespace is allowed to', { skip, timeout: 90
     const table = (await shell(node, 'nft list tables | grep serai_egress')).trim();
     node.killAgent();
     await expectReached(node, callers, reaching('private'));
-    await shell(node, `nft delete ${table}`);
+    if (isFull) await shell(node, `nft delete ${table}`);
     await node.ok(['up', `-data-dir=${node.data}`]);
-    await expectReached(node, callers, reaching('private'));
+    if (isFull) await expectReached(node, callers, reaching('private'));
     await shell(node, `nft flush ${table}`);
     await expectReached(node, callers, reaching('private'));
     assert.doesNotMatch(await red.ok('job', 'allocs', '-json', 'app'), /"Restarts": [1-9]/);

@@ -307,10 +307,15 @@ test('a confined task belongs to its namespace in every network mode', {
     for (const { node, name, tenant } of callers)
       assert.doesNotMatch(pagesOf(node, name).join(), tenant === 'red' ? /blue/ : /red/, name);
   });
-  await t.test('published ports stay open, and the node reaches everything', async () => {
-    await expectPages([published], { blue: 'red,red' });
-    assert.equal(await curlOn(far, targets), 'red\nblue\n');
-  });
+  await t.test(
+    "another namespace's published ports need a grant, and the node reaches everything",
+    async () => {
+      await expectPages([published], { blue: ',' });
+      await near.ok(['namespace', 'egress', '-allow=nodes:8001', 'blue']);
+      await expectPages([published], { blue: 'red,red' });
+      assert.equal(await curlOn(far, targets), 'red\nblue\n');
+    },
+  );
   await t.test(
     "with the tenants' account, an operator's task reaches everything and an unknown one nothing",
     () => checkSharedAccount(near, targets),

@@ -39,8 +39,8 @@ test("a port scan displaces only its own namespace's denials", () => {
   read(
     denials,
     'red',
-    Array.from({ length: 100 }, (_, port) => [port, 1] as const),
+    Array.from({ length: 300 }, (_, port) => [port, 1] as const),
   );
   const all = denials.list(0, () => true);
-  assert.deepEqual([all.length, all[0]?.Namespace], [65, 'blue']);
+  assert.deepEqual([all.length, all[0]?.Namespace], [257, 'blue']);
 });

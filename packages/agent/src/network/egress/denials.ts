@@ -9,7 +9,7 @@ import type { Sender } from './senders.ts';
 /** Maximum number of denied destinations that are counted for one allocation and address family. Further ones are only dropped. */
 const maxDenialsPerAlloc = 32;
 /** Maximum number of one namespace's denied destinations that a node remembers. It forgets the oldest. */
-const maxDenialsPerNamespace = 64;
+const maxDenialsPerNamespace = 256;
 /** Time in minutes after its last packet for which a denial is remembered. */
 const keptMinutes = 60;
 

@@ -56,6 +56,7 @@ export interface AllocsParts
   readonly networks: ClientNetworks['networks'];
   readonly incoming: ClientNetworks['incoming'];
   readonly guests: Guests | undefined;
+  readonly outbound: ClientNetworks['outbound'];
   readonly mesh: NodeMesh;
   readonly images: NodeImages;
   readonly taskApi: TaskApi | undefined;
@@ -125,6 +126,7 @@ export function buildAllocs(
         slots: new KeyedSemaphore({ total: maxChecksAtOnce, perKey: maxChecksPerNamespace }),
         catalog,
         consul: deps.consul?.services,
+        egressOf: (allocId) => parts.outbound?.egress.of(allocId),
         drain: callerDrain(options, deps, parts),
       },
     },

@@ -15,6 +15,9 @@ export { mayConnect, type NetworkCaller, planNames, zonesOf } from './cluster/po
 export { isTunnelPortBlocked } from './cluster/probe.ts';
 export { NetworkView } from './cluster/view.ts';
 export { tryTunnel } from './cluster/wireguard.ts';
+export { macAddressOf } from './cni/attachment-result.ts';
+export { type AllocEgress, NodeEgress } from './egress/node-egress.ts';
+export type { EgressSource } from './egress/senders.ts';
 export { listFirewall } from './firewall/firewall.ts';
 export * from './firewall/host-firewall.ts';
 export { closedDynamicPorts, type GuardFacts } from './firewall/port-guards.ts';
@@ -27,5 +30,5 @@ export { type NetworkHost, networkHost } from './network-host.ts';
 export type { FirewallStatus, HostNetworkUse, IncomingView } from './node-firewall.ts';
 export { readListeners } from './node-listeners.ts';
 export * from './nomad-networks.ts';
-export type { TaskNetworkFiles } from './task-files.ts';
+export { hostResolvers, type TaskNetworkFiles } from './task-files.ts';
 export { tryConnection } from './trial/trial.ts';

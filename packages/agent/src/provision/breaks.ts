@@ -57,6 +57,10 @@ const jobBreaks: readonly Break<Job>[] = [
     text: 'Tenants will keep their host names, but need a reservation for a new one. Run "ingress reserve" for their domains',
   },
   {
+    affects: (job) => Boolean(job.ConfinedAs),
+    text: 'Tenants will no longer reach cloud metadata services, or the addresses of other namespaces\' containers. They keep private networks and the nodes. After the upgrade, grant more with "serai namespace egress"',
+  },
+  {
     affects: (job) => runToCompletion(jobMistakes(job)).length > 0,
     text: 'A setting that loses data or can never work will be rejected once the job is submitted as a new one. After the upgrade, "job validate" names it',
   },

@@ -51,6 +51,7 @@ import { authenticateWorkload } from './keyring/workload-identities.ts';
 import { Leader } from './leader/leader.ts';
 import type { WorkerPool } from './leader/workers.ts';
 import { MeshReports } from './mesh/reports.ts';
+import { DenialReports } from './network/denial-reports.ts';
 import { NetworkFeed } from './network/feed.ts';
 import { serverApiGate } from './network/incoming.ts';
 import { Heartbeats } from './nodes/heartbeats.ts';
@@ -319,6 +320,7 @@ export class Server {
     return {
       conditions,
       taskAddresses: new Map(),
+      denialReports: new DenialReports(clock),
       aclReplication: { failure: undefined },
       oldCopy: new OldCopy(servers, shared),
       selfCheck: new SelfCheck(shared),

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 
+import { EgressDenial } from '../objects/egress.ts';
 import { ApiLimit, MachinePorts, OpenPortsChange } from '../objects/incoming.ts';
 import { NetworkExplanation, NetworkSettingsChange, NetworkStatus } from '../objects/network.ts';
 import { Network_LimitAPI, Network_OpenPorts, Network_Ports } from '../rpc/incoming.ts';
-import { Network_Configure, Network_Explain, Network_Status } from '../rpc/network.ts';
+import { Network_Configure, Network_Denials, Network_Explain, Network_Status } from '../rpc/network.ts';
+import { list } from '../schema.ts';
 import { routeGroup } from './declare.ts';
 import { forward, found } from './forward.ts';
 import { text } from './query.ts';
@@ -49,6 +51,13 @@ export const networkRoutes = routeGroup('network', {
     response: json(Network_LimitAPI.reply),
     security: { bodyLimitBytes: policyBodyBytes },
     args: ({ body }) => body,
+  }),
+  denials: forward({
+    by: Network_Denials,
+    path: '/v1/network/denials/:id',
+    response: json(list(EgressDenial)),
+    args: ({ params }) => ({ AllocID: params.id }),
+    result: (reply) => found(reply.Denials ?? [], 'alloc not found'),
   }),
   configure: forward({
     by: Network_Configure,

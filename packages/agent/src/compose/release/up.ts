@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // `compose up`: inspects a project, plans its release, checks that no data is at stake, builds, and applies the plan.
 
-import { allowListAttribute, IngressSettings, make, routes, unlessStatus } from '@serai/api';
+import { allowListAttribute, IngressSettings, make, type Operation, routes, unlessStatus } from '@serai/api';
 import { tasksOf } from '#model';
 import type { ComposeProject } from '../convert/convert.ts';
 import { checkNoErrors, type Finding, findingsOf, rankedFindings } from '../convert/findings.ts';

@@ -7,6 +7,7 @@ import { backupHistory } from './backup-history.ts';
 import { composeDefaults, projectRecords, startTimes } from './compose-projects.ts';
 import { confineNewNamespaces } from './confinement.ts';
 import { admitServingIngressNodes } from './ingress-nodes.ts';
+import { grantEgressInUse } from './egress-grants.ts';
 import { type Migration, schemaVersion } from './migration.ts';
 import { oneOffJobs } from './one-off-jobs.ts';
 import { keepPortsOpen } from './open-ports.ts';
@@ -42,5 +43,6 @@ export function raiseSchemaVersion(tx: Tx, release: string): void {
   confineNewNamespaces(tx);
   admitServingIngressNodes(tx);
   keepPortsOpen(tx);
+  grantEgressInUse(tx);
   tx.put('schema', { Version: currentSchemaVersion, Release: release });
 }

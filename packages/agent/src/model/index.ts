@@ -82,7 +82,6 @@ export * from './egress/rules.ts';
 export { awaitsDisk, diskSetAsideReason, isDiskSetAside, keepsDisk } from './ephemeral-disk.ts';
 export * from './equality.ts';
 export * from './healthcheck.ts';
-export * from './host-ports.ts';
 export { ignoresIdentityTtl } from './identity-ttl.ts';
 export * from './ingress-warning.ts';
 export * from './job-changed.ts';
@@ -139,6 +138,7 @@ export * from './project/stored-values.ts';
 export * from './pushed-images.ts';
 export { canSpareServer } from './quorum.ts';
 export * from './quota.ts';
+export * from './reachable-ports.ts';
 export * from './readiness.ts';
 export {
   isImageVolumeOf,

@@ -12,7 +12,7 @@ import {
   type TaskGroup,
 } from '@serai/api';
 import { isGuardedIngressPolicy, publishedServices } from '#ingress';
-import { hostPortsOf, usesClusterNetwork } from '#model';
+import { reachablePortsOf, usesClusterNetwork } from '#model';
 import type { AllocNetworks } from '#network';
 
 /** Returns an allocation's dynamic ports that are behind a route with a guard, whichever tags define it. */
@@ -94,7 +94,7 @@ export class BackendGuards {
     const settings = known ?? (how.isRestored ? undefined : make(IngressSettings, { TraefikTags: true }));
     await this.#firewall.guard(alloc.ID, {
       backends: settings && guardedPorts(alloc, { job, group }, settings),
-      dynamic: hostPortsOf(alloc, group).flatMap(({ port, isDynamic }) => (isDynamic ? port : [])),
+      dynamic: reachablePortsOf(alloc).flatMap(({ port, isStatic }) => (isStatic ? [] : port)),
     });
   }
 

@@ -9,6 +9,7 @@ type Given = Pick<Allocation, 'Job' | 'TaskGroup' | 'AllocatedResources' | 'Clie
 
 /** A port of a node that an allocation was given. */
 interface GivenPort {
+  readonly label: string;
   readonly address: string;
   readonly port: number;
   readonly protocols: readonly string[];
@@ -53,6 +54,7 @@ export function hostPortsOf(alloc: Given, runs = (_task: string): boolean => fal
     const protocol = declared.find((port) => port.Label === Label)?.Protocol;
     const protocols = ['tcp', 'udp'].filter((each) => each === (protocol || each));
     return {
+      label: Label,
       address: HostIP,
       port: Value,
       protocols,

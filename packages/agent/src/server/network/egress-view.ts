@@ -14,7 +14,7 @@ import {
   usesClusterNetwork,
 } from '#model';
 import type { AllocOutline, StateReader } from '#state';
-import { addressesOf, nodeAddresses } from '../ingress/node-addresses.ts';
+import { addressesOf, nodeAddresses } from './node-addresses.ts';
 
 /** The servers' addresses, which count as those of nodes, and the ports that only agents connect to. */
 export interface ServerFacts {

@@ -2,7 +2,7 @@
 // State operations for who may connect to the cluster's machines.
 
 import type { Allocation, OpenPorts } from '@serai/api';
-import { type AllocHostPort, hostPortsOf, isClientTerminal } from '#model';
+import { isClientTerminal, reachablePortsOf } from '#model';
 import type { StateReader } from '../reader.ts';
 import { jobKey } from '../tables/keys.ts';
 import { networkSettingsKey } from '../tables/network-rows.ts';
@@ -32,10 +32,12 @@ export function setOpenPorts(tx: Tx, job: JobName, labels: readonly string[]): v
 }
 
 /** Returns the host ports of an allocation that has not ended, and the job in whose name they are opened. */
-export function portsInUse(alloc: Allocation): { readonly job: JobName; readonly ports: AllocHostPort[] } {
-  const group = alloc.Job?.TaskGroups?.find(({ Name }) => Name === alloc.TaskGroup);
+export function portsInUse(alloc: Allocation): {
+  readonly job: JobName;
+  readonly ports: ReturnType<typeof reachablePortsOf>;
+} {
   return {
     job: { Namespace: alloc.Namespace, JobID: alloc.Job?.ParentID || alloc.JobID },
-    ports: group && !isClientTerminal(alloc) ? hostPortsOf(alloc, group) : [],
+    ports: isClientTerminal(alloc) ? [] : reachablePortsOf(alloc),
   };
 }

@@ -4,7 +4,7 @@
 import type { Node } from '@serai/api';
 import { AppError, shellQuote, unlessAborted } from '#base';
 import { openCommand } from '#host';
-import { closedPortDetail, hostPortsOf, usesClusterNetwork } from '#model';
+import { closedPortDetail, reachablePortsOf, usesClusterNetwork } from '#model';
 import { type AllocNetworks, closedDynamicPorts, type GroupNetwork, type NetworkRequest } from '#network';
 import { BackendGuards, type IngressSettingsSource } from '../../networks/backend-guard.ts';
 import { hostNetworkUse, networkRequest } from '../../networks/group-network.ts';
@@ -84,8 +84,8 @@ async function reportClosedPorts(
 ): Promise<void> {
   const report = (port: number, text: string): void =>
     emit(taskEvents.driver(text, { [closedPortDetail]: String(port) }));
-  const { fixed = [], dynamic = [] } = Object.groupBy(hostPortsOf(alloc, group), ({ isDynamic }) =>
-    isDynamic ? 'dynamic' : 'fixed',
+  const { fixed = [], dynamic = [] } = Object.groupBy(reachablePortsOf(alloc), ({ isStatic }) =>
+    isStatic ? 'fixed' : 'dynamic',
   );
   for (const { hostPort, protocol, by } of fixed.length > 0
     ? await firewall.closedPorts(fixed.map(({ port }) => port))

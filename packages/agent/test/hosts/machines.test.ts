@@ -215,6 +215,8 @@ describe('machines over SSH', { skip: skipWithoutMachines() || withoutShipped },
     await site.boot(m2, 2);
     await m2.until('systemctl is-active ssh || true', /^active/);
     assert.match(await site.run(remove), /no longer a member/);
-    assert.equal((await m2.shell("find /var/lib/serai -name '*.pem' -o -name '*.key'")).stdout, '');
+    // The audit log stays, with the key pair that has signed it.
+    const keys = "find /var/lib/serai -name '*.pem' -o -name '*.key' | grep -v /serai/audit/";
+    assert.equal((await m2.shell(keys)).stdout, '');
   });
 });

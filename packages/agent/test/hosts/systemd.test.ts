@@ -135,7 +135,7 @@ describe('Debian 13 with systemd', { skip: skipWithoutMachines() }, () => {
   test("the hardening page's steps move the sealing key into a credential, which the boots below depend on", async () => {
     await host.ok('touch /run/reboot-required');
     const before = await host.ok('serai audit posture -fail=high');
-    assert.match(before, /server-disk: .*a management token.*opens all variables/);
+    assert.match(before, /server-disk: .*KV values and the server's own keys.*opens all variables/);
     assert.match(before, /reboot-pending: .*updated packages/);
 
     const key = (await host.ok('cat /var/lib/serai/server/pki/sealing.key')).trim();

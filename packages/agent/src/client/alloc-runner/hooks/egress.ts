@@ -37,7 +37,8 @@ export function egressHook({ outbound, networks }: EgressHookDependencies): Allo
       isConfined: Boolean(job.ConfinedAs),
       isCluster: usesClusterNetwork(group),
     };
-    await outbound.egress.put(sender, groupSource(networks, alloc.ID)).catch(() => {});
+    // Not awaited, so that the tasks are prepared meanwhile. Each waits for the kernel before it starts.
+    void outbound.egress.put(sender, groupSource(networks, alloc.ID)).catch(() => {});
   };
   return {
     name,

@@ -60,12 +60,15 @@ export function egressSourceHook({
       const { alloc, job, first, signal } = context;
       if (first || job.ConfinedAs)
         await outbound.untilKnown(alloc.Namespace, first ? alloc.CreateIndex : 0, signal);
-      const mac = ownAttachment(context) === 'engine' && egress.isRuled(alloc.ID) && macOf(context);
+      const attachment = ownAttachment(context);
+      // Its rules need its cgroup.
+      if (attachment === 'host') return {};
+      const mac = attachment === 'engine' && egress.isRuled(alloc.ID) && macOf(context);
       await enforce(context, mac ? { mac } : undefined);
       return mac ? { macAddress: mac } : {};
     },
     async beforeProcess(context, _setup, cgroup) {
-      if (cgroup && ownAttachment(context) === 'host') await enforce(context, { cgroup });
+      if (ownAttachment(context) === 'host') await enforce(context, cgroup ? { cgroup } : undefined);
     },
     async whileRunning(context, run) {
       const { alloc, task, signal } = context;

@@ -542,8 +542,8 @@ test('notes report pending reboots and old software, and change nothing else in 
   );
   assert.deepEqual(old, current);
   assert.deepEqual(
-    reportOf({ Server: false }).Notes,
-    [],
+    reportOf({ Server: false }).Notes?.map(({ Check }) => Check),
+    ['egress-grants'],
     'a client of an earlier release reports none of this',
   );
 });

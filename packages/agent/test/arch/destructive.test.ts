@@ -46,7 +46,7 @@ const harmlessCommands = list(`
   job run-task, job scaling-events, job start, job status, job tag apply, job tag unset, job validate, join,
   join-token create, join-token delete, join-token list, login, mesh allow, mesh ca lifetime, mesh ca status,
   mesh deny, mesh explain, mesh intentions, mesh status, monitor, monitor export, namespace inspect, namespace list,
-  namespace status, network configure, network explain, network status, node config, node eligibility,
+  namespace egress, namespace status, network configure, network explain, network status, node config, node eligibility,
   node identity get, node identity renew, node intro create, node meta apply, node meta read, node pool apply,
   node pool info, node pool init, node pool jobs, node pool list, node pool nodes, node status, notify create,
   notify list, notify test, operation cancel, operation follow, operation list, operation resolve, operation status,

@@ -23,8 +23,10 @@ const readers = {
   'it only counts rows': ['server/overview/per-job-cache.ts'],
   'their tasks may still run': [
     'server/core/versions-in-use.ts',
+    'server/network/egress-view.ts',
     'server/nodes/lost-allocs.ts',
     'server/overview/attention/serving.ts',
+    'server/posture/cluster-facts.ts',
     'server/posture/misplaced-allocs.ts',
     'state/operations/job/job-status.ts',
   ],

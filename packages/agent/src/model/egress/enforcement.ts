@@ -2,7 +2,6 @@
 // Where outbound rules can't be enforced: in some network modes, and on some nodes. Pure.
 
 import { type Node, nodeSupports, type Task, type TaskGroup } from '@serai/api';
-import { isInterpolated } from '../validate/path.ts';
 
 /** How a task is connected: by its group's network or not at all, to its engine's default bridge, or as a host process. */
 type Attachment = 'group' | 'engine' | 'host' | 'other';
@@ -14,7 +13,7 @@ export function attachmentOf(group: TaskGroup, { Driver, Config }: Task, isConfi
   const groupMode = groupModeOf(group);
   if (groupMode !== 'host') return ['bridge', 'cluster', 'none'].includes(groupMode) ? 'group' : 'other';
   if (Driver !== 'docker' && Driver !== 'podman') return 'host';
-  if (Object.keys(Config ?? {}).some(isInterpolated)) return 'other';
+  if (Object.keys(Config ?? {}).some((key) => key.includes('${'))) return 'other';
   const mode = String(Config?.['network_mode'] ?? '');
   if (mode === 'none' || (Driver === 'podman' && /^task:[\w.-]+$/.test(mode))) return 'group';
   const ofPodman = Driver === 'podman' ? ['podman', ...(isConfined ? ['slirp4netns', 'pasta'] : [])] : [];

@@ -18,6 +18,7 @@ export { tryTunnel } from './cluster/wireguard.ts';
 export { macAddressOf } from './cni/attachment-result.ts';
 export { type AllocEgress, NodeEgress } from './egress/node-egress.ts';
 export type { EgressSource } from './egress/senders.ts';
+export { listenersHeld } from './egress/task-listeners.ts';
 export { listFirewall } from './firewall/firewall.ts';
 export * from './firewall/host-firewall.ts';
 export { closedDynamicPorts, type GuardFacts } from './firewall/port-guards.ts';

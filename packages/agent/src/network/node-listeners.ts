@@ -23,19 +23,22 @@ const tcpTables = { tcp: '0A', tcp6: '0A' };
 const udpTables = { udp: '07', udp6: '07' };
 
 /** Lists the host's listening TCP and UDP sockets from /proc/net. */
-export const readListeners = (host: Pick<NetworkHost, 'read'>): Promise<HostListener[]> =>
-  readTables(host, '/proc/net', { ...tcpTables, ...udpTables });
+export const readListeners = async (host: Pick<NetworkHost, 'read'>): Promise<HostListener[]> =>
+  (await readTables(host)).map(({ inode: _, ...listener }) => listener);
 
-async function readTables(
-  { read }: Pick<NetworkHost, 'read'>,
-  directory: string,
-  tables: Readonly<Record<string, string>>,
-): Promise<HostListener[]> {
+/** Lists the same sockets by their inodes, each with a name such as `5432/tcp`. */
+export const readListenerInodes = async (host: Pick<NetworkHost, 'read'>) =>
+  (await readTables(host)).map(({ inode, port, protocol }) => ({ inode, name: `${port}/${protocol}` }));
+
+async function readTables({
+  read,
+}: Pick<NetworkHost, 'read'>): Promise<(HostListener & { inode: string })[]> {
   const found = await Promise.all(
-    Object.entries(tables).map(async ([name, state]) => {
-      const rows = new RegExp(`^ *\\d+: ([0-9A-F]+):([0-9A-F]{4}) \\S+ ${state} `, 'gm');
-      const text = (await read(`${directory}/${name}`)) ?? '';
-      return Array.from(text.matchAll(rows), ([, address = '', port = '']) => ({
+    Object.entries({ ...tcpTables, ...udpTables }).map(async ([name, state]) => {
+      const rows = new RegExp(`^ *\\d+: ([0-9A-F]+):([0-9A-F]{4}) \\S+ ${state} (.*)`, 'gm');
+      const text = (await read(`/proc/net/${name}`)) ?? '';
+      return Array.from(text.matchAll(rows), ([, address = '', port = '', rest = '']) => ({
+        inode: rest.split(/ +/)[5] ?? '',
         address: addressOf(address),
         port: Number.parseInt(port, 16),
         protocol: name.slice(0, 3),

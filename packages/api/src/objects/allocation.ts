@@ -128,6 +128,8 @@ export const TaskState = struct('TaskState', {
   PendingPostStarts: opt(int),
   /** Serai extension: the image that its container was last started from. */
   Image: opt(TaskImage),
+  /** Serai extension: its static ports, such as `5432/tcp`, on which it alone listens in the host's network. Only where outbound rules need them. */
+  Listeners: opt(list(str)),
 });
 export interface TaskState extends Static<typeof TaskState> {}
 

@@ -189,7 +189,8 @@ export class TaskLaunch {
   startRunningHooks(run: Omit<TaskRun, 'setup'>): void {
     const { driver, setup } = this.#deps.process;
     const context = driver && this.#context(driver);
-    if (context && setup) this.#hooks.processRuns(context, { ...run, setup });
+    const reportListeners = (ports: readonly string[]): void => this.#deps.machine.publishListeners(ports);
+    if (context && setup) this.#hooks.processRuns(context, { ...run, setup, reportListeners });
   }
 
   processEnded(): void {

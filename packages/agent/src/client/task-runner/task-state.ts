@@ -89,6 +89,13 @@ export class TaskStateMachine {
     this.#state = count > 0 ? { ...state, PendingPostStarts: count } : state;
   }
 
+  publishListeners(ports: readonly string[]): void {
+    const { Listeners, ...state } = this.#state;
+    if (ports.join() === (Listeners ?? []).join()) return;
+    this.#state = ports.length > 0 ? { ...state, Listeners: ports } : state;
+    void this.changed({ urgent: true });
+  }
+
   newRound(): void {
     this.#startedInRound = false;
   }
@@ -98,7 +105,8 @@ export class TaskStateMachine {
     if (event) {
       this.add(event);
       this.#startedInRound = true;
-      this.setHealthcheck(undefined);
+      const { Healthcheck: _, Listeners: __, ...state } = this.#state;
+      this.#state = state;
     }
     this.#state = {
       ...this.#state,

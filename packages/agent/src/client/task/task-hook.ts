@@ -46,6 +46,8 @@ export interface TaskRun {
   readonly startedMs?: number;
   /** Variables that were renewed since the process started. */
   readonly renewed?: RenewedVariables;
+  /** Publishes `Listeners` in the task's state. */
+  readonly reportListeners?: (ports: readonly string[]) => void;
   /** Controls the process. */
   readonly process: {
     restart(reason: string, request?: RestartRequest): void;

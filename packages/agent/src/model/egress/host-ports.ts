@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The ports of its node that the scheduler gave an allocation. Pure.
 
-import type { Allocation, TaskGroup } from '@serai/api';
+import type { Allocation, TaskGroup, TaskState } from '@serai/api';
 import { findTaskGroup } from '../alloc.ts';
 import { attachmentOf } from './enforcement.ts';
 
@@ -14,8 +14,8 @@ interface GivenPort {
   readonly port: number;
   readonly protocols: readonly string[];
   readonly isStatic: boolean;
-  /** Whether it is known to lead to the allocation. A job can name any static port, even one that a host service has. */
-  readonly isOwn: boolean;
+  /** Those with which it is known to lead to the allocation. A job can name any static port, even one that a host service has. */
+  readonly ownProtocols: readonly string[];
 }
 
 /** Whether a running allocation forwards a port, which fails if another process has it. */
@@ -34,8 +34,11 @@ function isForwarded(
   );
 }
 
-/** Returns the ports of its node that an allocation was given. `runs` tells whether one of its tasks is running. */
-export function hostPortsOf(alloc: Given, runs = (_task: string): boolean => false): GivenPort[] {
+/** Returns the ports of its node that an allocation was given. `running` returns the state of a task that is running. */
+export function hostPortsOf(
+  alloc: Given,
+  running = (_task: string): Pick<TaskState, 'Listeners'> | undefined => undefined,
+): GivenPort[] {
   const group = findTaskGroup(alloc.Job, alloc.TaskGroup);
   if (!group) return [];
   const { Shared, Tasks } = alloc.AllocatedResources ?? {};
@@ -53,13 +56,17 @@ export function hostPortsOf(alloc: Given, runs = (_task: string): boolean => fal
     const isStatic = statics.some((port) => port.Value === Value);
     const protocol = declared.find((port) => port.Label === Label)?.Protocol;
     const protocols = ['tcp', 'udp'].filter((each) => each === (protocol || each));
+    const isOwn =
+      !isStatic || isForwarded(alloc, group, { label: Label, runs: (task) => Boolean(running(task)) });
+    const listens = (each: string): boolean =>
+      (group.Tasks ?? []).some(({ Name }) => running(Name)?.Listeners?.includes(`${Value}/${each}`));
     return {
       label: Label,
       address: HostIP,
       port: Value,
       protocols,
       isStatic,
-      isOwn: !isStatic || isForwarded(alloc, group, { label: Label, runs }),
+      ownProtocols: isOwn ? protocols : protocols.filter(listens),
     };
   });
 }

@@ -115,6 +115,12 @@ export class NodeEgress {
     return this.#view.Policies?.some(({ Namespace }) => Namespace === namespace) === true;
   }
 
+  /** Whether a namespace's rules keep its tasks from some of the nodes' static ports. */
+  closesNodes(namespace: string): boolean {
+    const grants = this.#policyOf({ namespace }).Egress.Allow ?? [];
+    return this.#view.IsEnforced && !grants.some(({ To, Ports }) => To === 'nodes' && !Ports?.length);
+  }
+
   /** Takes the servers' view. A task that they have given up keeps its rules for as long as it runs. */
   setView(view: EgressView): Promise<void> {
     return this.#change(() => {
@@ -305,7 +311,7 @@ export class NodeEgress {
     return placesOf([...(this.#view.NodeAddresses ?? []), ...addresses], tasks);
   }
 
-  #policyOf({ namespace }: Sender) {
+  #policyOf({ namespace }: Pick<Sender, 'namespace'>) {
     const known = this.#view.Policies?.find(({ Namespace }) => Namespace === namespace);
     return known ?? { Egress: egressOf({ Name: namespace }), OwnPorts: null, StaticPorts: null };
   }

@@ -48,9 +48,11 @@ function portsOfNamespace(state: StateReader, namespace: string): Ports {
       .flatMap(({ ID }) => [...state.allocOutlinesIncludingPurged(namespace, ID)])
       .filter((alloc) => !isClientTerminal(alloc))
       .flatMap((alloc) => {
-        const runs = (task: string): boolean =>
-          state.alloc(alloc.ID)?.TaskStates?.[task]?.State === 'running';
-        return hostPortsOf(alloc, runs).map((port) => ({ ...port, nodeId: alloc.NodeID }));
+        const running = (task: string) => {
+          const found = state.alloc(alloc.ID)?.TaskStates?.[task];
+          return found?.State === 'running' ? found : undefined;
+        };
+        return hostPortsOf(alloc, running).map((port) => ({ ...port, nodeId: alloc.NodeID }));
       })
       .filter(({ address, port }) => isPlainAddress(address) && port > 0);
   byNamespace.set(namespace, ports);
@@ -66,9 +68,9 @@ function policyOf(state: StateReader, Namespace: string, onNode: readonly AllocO
   if (!ruled) return { Namespace, Egress, OwnPorts: null, StaticPorts: null };
   const ports = portsOfNamespace(state, Namespace);
   const OwnPorts = ports
-    .filter(({ isOwn, address, nodeId }) => isOwn && (nodeId === ruled.NodeID || !isLoopback(address)))
-    .flatMap(({ address, port, protocols }) =>
-      protocols.map((Protocol) => ({ Address: address, Protocol, Port: port })),
+    .filter(({ address, nodeId }) => nodeId === ruled.NodeID || !isLoopback(address))
+    .flatMap(({ address, port, ownProtocols }) =>
+      ownProtocols.map((Protocol) => ({ Address: address, Protocol, Port: port })),
     );
   const published = onNode
     .filter((alloc) => subjectOf(alloc).isCluster)

@@ -1,12 +1,20 @@
 // SPDX-License-Identifier: MPL-2.0
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { broadEgressGrants, featureAttribute, make, Namespace, NetworkResource } from '@serai/api';
-import { systemRandom } from '#base';
+import {
+  broadEgressGrants,
+  featureAttribute,
+  make,
+  Namespace,
+  NetworkResource,
+  Port,
+  TaskState,
+} from '@serai/api';
+import { must, systemRandom } from '#base';
 import { parseNamespace } from '#jobspec';
 import { checkJobInNamespace, whyUnenforced } from '#model';
-import { jobVersionOf, raiseSchemaVersion, upsertNamespaces } from '#state';
-import { mockJob, mockNode, NetworkState } from '#testing';
+import { jobVersionOf, raiseSchemaVersion, upsertJob, upsertNamespaces, upsertPlanResults } from '#state';
+import { mockAlloc, mockJob, mockNode, mockTaskGroup, NetworkState } from '#testing';
 import { egressView } from './egress-view.ts';
 
 const source =
@@ -63,4 +71,51 @@ test("a mode that can't enforce the rules is refused under a block, and such a n
     onNode({ ...featureAttribute('egressRules'), ...featureAttribute('hostEgressRules') }),
     undefined,
   );
+});
+
+const noServers = { hosts: [], ports: [] };
+
+/** Returns an upgraded cluster with the nodes n1 and n2, and a group in cluster mode of the namespace `red` on n1. */
+function clusterWithRed(): NetworkState {
+  const state = new NetworkState();
+  state.write((tx) => raiseSchemaVersion(tx, '0.7.0'));
+  state.write((tx) => upsertNamespaces(tx, [plain('red')]));
+  for (const id of ['n1', 'n2']) state.join(id);
+  state.run('n1', 'red', 'app');
+  return state;
+}
+
+test("a static port in another node's network is the namespace's own only while its task listens there", () => {
+  const ownPorts = (task: Partial<TaskState>): string[] => {
+    const state = clusterWithRed();
+    const ReservedPorts = [make(Port, { Label: 'db', Value: 5432 })];
+    const TaskGroups = [mockTaskGroup({ Networks: [make(NetworkResource, { ReservedPorts })] })];
+    const given = mockJob({ ID: 'db', Namespace: 'red', TaskGroups });
+    const job = state.write((tx) =>
+      upsertJob(tx, { job: given, submission: null, evals: [], trackedVersions: 6 }),
+    );
+    const base = mockAlloc({ Job: job, NodeID: 'n2', ClientStatus: 'running' });
+    const resources = must(base.AllocatedResources, 'resources');
+    const Ports = [{ Label: 'db', Value: 5432, To: 0, HostIP: '10.0.0.2', IgnoreCollision: false }];
+    const alloc = {
+      ...base,
+      AllocatedResources: { ...resources, Tasks: {}, Shared: { ...resources.Shared, Ports } },
+      TaskStates: { web: { ...make(TaskState, { State: 'running' }), ...task } },
+    };
+    const result = {
+      nodeUpdate: new Map(),
+      nodePreemptions: new Map(),
+      deployment: null,
+      deploymentUpdates: [],
+      nodeAllocation: new Map([['n2', [alloc]]]),
+    };
+    state.write((tx) => upsertPlanResults(tx, { result, job, evalId: '', nowNs: 1 }));
+    const all = egressView(state.snapshot, 'n1', noServers).Policies?.[0]?.OwnPorts ?? [];
+    return all.flatMap(({ Address, Port, Protocol }) =>
+      Address === '10.0.0.2' ? `${Port}/${Protocol}` : [],
+    );
+  };
+  assert.deepEqual(ownPorts({}), []);
+  assert.deepEqual(ownPorts({ Listeners: ['5432/tcp', '22/tcp'] }), ['5432/tcp']);
+  assert.deepEqual(ownPorts({ Listeners: ['5432/tcp'], State: 'pending' }), []);
 });

@@ -25,6 +25,7 @@ import { egressSourceHook } from './egress.ts';
 import { envReferencesHook } from './env-references.ts';
 import { guestSourceHook } from './guest-source.ts';
 import { identityHooks } from './identity.ts';
+import { listenersHook } from './listeners.ts';
 import { networkHook } from './network.ts';
 import { newVolumesHook } from './new-volumes.ts';
 import { type ResolverHookDependencies, resolverHook } from './resolver.ts';
@@ -83,6 +84,7 @@ export const taskHooks = (
   networkHook(deps),
   guestSourceHook(deps),
   egressSourceHook(deps),
+  listenersHook(deps),
   volumeGateHook(deps),
   newVolumesHook,
   volumeMountsHook(deps),

@@ -63,6 +63,8 @@ async function upsert(
       [...tx.namespaces('')].map(({ Name }) => Name),
       namespaces,
     );
+    if (namespaces.some(({ Egress }) => Egress) && !tx.hasCurrentSchema())
+      throw new AppError('conflict', 'older servers would drop the egress block: upgrade all servers first');
     upsertNamespaces(tx, namespaces);
   });
   return { Index: index };

@@ -6,6 +6,7 @@ import {
   featureAttribute,
   make,
   Namespace,
+  Namespace_UpsertNamespaces,
   NetworkResource,
   Port,
   TaskState,
@@ -13,8 +14,15 @@ import {
 import { must, systemRandom } from '#base';
 import { parseNamespace } from '#jobspec';
 import { checkJobInNamespace, whyUnenforced } from '#model';
-import { jobVersionOf, raiseSchemaVersion, upsertJob, upsertNamespaces, upsertPlanResults } from '#state';
-import { mockAlloc, mockJob, mockNode, mockTaskGroup, NetworkState } from '#testing';
+import {
+  jobVersionOf,
+  raiseSchemaVersion,
+  replaceGlobalAcl,
+  upsertJob,
+  upsertNamespaces,
+  upsertPlanResults,
+} from '#state';
+import { mockAlloc, mockJob, mockNode, mockTaskGroup, NetworkState, TestCluster } from '#testing';
 import { egressView } from './egress-view.ts';
 
 const source =
@@ -32,7 +40,6 @@ test('the rules start with the upgrade of all servers, which grants what confine
   });
   const isEnforced = (): boolean => egressView(state.snapshot, 'n1', { hosts: [], ports: [] }).IsEnforced;
   assert.equal(isEnforced(), false);
-  assert.throws(() => state.write((tx) => upsertNamespaces(tx, [strict])), /upgrade all servers first/);
   state.write((tx) => raiseSchemaVersion(tx, '0.7.0'));
   assert.deepEqual(
     [isEnforced(), ...['red', 'blue'].map((name) => state.snapshot.namespace(name)?.Egress)],
@@ -118,4 +125,19 @@ test("a static port in another node's network is the namespace's own only while 
   assert.deepEqual(ownPorts({}), []);
   assert.deepEqual(ownPorts({ Listeners: ['5432/tcp', '22/tcp'] }), ['5432/tcp']);
   assert.deepEqual(ownPorts({ Listeners: ['5432/tcp'], State: 'pending' }), []);
+});
+
+test("before all servers are upgraded, a user's block is refused, but a replicated one stops no replication", async (t) => {
+  const old = { Version: 1, Release: '0.6.0' };
+  const state = new NetworkState();
+  state.write((tx) => tx.put('schema', old));
+  state.write((tx) => replaceGlobalAcl(tx, { namespaces: [strict] }));
+  assert.deepEqual(state.snapshot.namespace('red')?.Egress, strict.Egress);
+
+  const cluster = await TestCluster.start(t);
+  await cluster.server.context.writes.write('downgrade', (tx) => tx.put('schema', old));
+  await assert.rejects(
+    cluster.call(Namespace_UpsertNamespaces, { Namespaces: [strict] }),
+    /upgrade all servers first/,
+  );
 });

@@ -86,8 +86,6 @@ export function upsertNamespaces(tx: Tx, namespaces: readonly Namespace[]): void
     const { Quota } = namespace;
     if (Quota !== '' && !tx.get('quotaSpecs', Quota))
       throw new AppError('invalid', `quota ${JSON.stringify(Quota)} does not exist`, { status: 500 });
-    if (namespace.Egress && !tx.hasCurrentSchema())
-      throw new AppError('conflict', 'older servers would drop the egress block: upgrade all servers first');
     const Egress = namespace.Egress ?? existing?.Egress;
     tx.put('namespaces', {
       ...namespace,

@@ -3,28 +3,85 @@
 
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
-import type { Allocation } from '@serai/api';
+import type { Allocation, Node } from '@serai/api';
 import { AppError, joinHostPort } from '#base';
-import { allowEgressCommand, allowsEgress, hostPortsOf, placeOf } from '#model';
+import type { DriverNetwork } from '#drivers';
+import {
+  allowEgressCommand,
+  allowsEgress,
+  type EgressTarget,
+  findTaskGroup,
+  hostPortsOf,
+  placeOf,
+  whyUnenforced,
+} from '#model';
 import type { AllocEgress } from '#network';
 import type { PlannedCheck } from './planned-check.ts';
 
 /** The outbound rules of the allocation that a check belongs to. */
-export interface CheckEgress extends AllocEgress {
+export interface CheckEgress extends Pick<AllocEgress, 'rules' | 'places'> {
   readonly namespace: string;
+  /** Returns the address to probe for a target that is the allocation's own, and else undefined. */
+  readonly ownAddress: (address: string, port: number) => Promise<string | undefined>;
 }
 
-/** Returns the rules for an allocation's checks, which may also probe the ports that it was given. */
+interface CheckedAlloc {
+  readonly alloc: () => Allocation;
+  readonly node: () => Node;
+  readonly startedMs: (task: string) => number | undefined;
+}
+
+interface CheckedNetworks {
+  readonly egress: AllocEgress | undefined;
+  readonly driverNetwork: (task: string) => DriverNetwork | string | undefined;
+}
+
+/** Returns the rules for an allocation's checks, which may also probe its containers and the ports that lead to it. */
 export function checkEgress(
-  alloc: Allocation,
-  egressOf: ((allocId: string) => AllocEgress | undefined) | undefined,
+  served: CheckedAlloc,
+  { egress, driverNetwork }: CheckedNetworks,
 ): CheckEgress | undefined {
-  const egress = egressOf?.(alloc.ID);
-  if (!egress) return undefined;
-  const isOwn = (address: string, port: number): boolean =>
-    egress.isOwn(address, port) ||
-    hostPortsOf(alloc).some((own) => own.address === address && own.port === port);
-  return { ...egress, isOwn, namespace: alloc.Namespace };
+  const alloc = served.alloc();
+  const group = findTaskGroup(alloc.Job, alloc.TaskGroup);
+  if (!egress || !group) return undefined;
+  const isContainer = (address: string): boolean =>
+    (group.Tasks ?? []).some(({ Name }) => {
+      const network = driverNetwork(Name);
+      return (
+        typeof network === 'object' && [network.address, ...(network.link?.addresses ?? [])].includes(address)
+      );
+    });
+  const ownAddress = async (address: string, port: number): Promise<string | undefined> => {
+    if (egress.isOwn(address, port) || isContainer(address)) return address;
+    // Checks start only once a group's ports are published.
+    const given = hostPortsOf({ ...alloc, ClientStatus: 'running' }, (task) =>
+      served.startedMs(task) === undefined ? undefined : {},
+    ).find((each) => each.port === port && (each.address === address || egress.isLocal(address)));
+    if (!given) return undefined;
+    const isOwn = given.ownProtocols.includes('tcp');
+    // Where the rules are not enforced, the task's listeners are unknown, and it can connect by itself.
+    const isUnenforced = whyUnenforced(served.node(), group, Boolean(alloc.Job?.ConfinedAs)) !== undefined;
+    if (isUnenforced || (isOwn && given.address === address)) return address;
+    const isHeld = await egress.holdsPort(port);
+    if (isHeld) return address;
+    // On the node's other addresses, the port may be another's.
+    return isOwn || isHeld === undefined ? given.address : undefined;
+  };
+  return { ...egress, ownAddress, namespace: alloc.Namespace };
+}
+
+async function firstAllowed(
+  targets: readonly EgressTarget[],
+  port: number,
+  egress: CheckEgress,
+): Promise<string | undefined> {
+  for (const target of targets) {
+    const address = allowsEgress(egress.rules, target)
+      ? target.address
+      : await egress.ownAddress(target.address, port);
+    if (address) return address;
+  }
+  return undefined;
 }
 
 /**
@@ -36,21 +93,21 @@ export async function withAllowedTarget(planned: PlannedCheck, egress: CheckEgre
   const { address: host, port, check } = planned;
   const found = await lookup(host || '127.0.0.1', { all: true, order: 'ipv4first' });
   const targets = found.map(({ address }) => ({ address, port, place: placeOf(egress.places, address) }));
-  const allowed = targets.find(
-    (target) => egress.isOwn(target.address, port) || allowsEgress(egress.rules, target),
-  );
+  const allowed = await firstAllowed(targets, port, egress);
   if (!allowed) {
     const fix = targets[0]
       ? ` An operator can allow it: ${allowEgressCommand(egress.namespace, targets[0])}`
       : '';
     throw new AppError('denied', `the namespace's outbound rules deny ${joinHostPort(host, port)}.${fix}`);
   }
-  if (host === '' || isIP(host) !== 0) return planned;
+  if (allowed === (host || '127.0.0.1')) return planned;
   const hasHost = Object.keys(check.Header ?? {}).some((name) => name.toLowerCase() === 'host');
-  const Header = hasHost ? check.Header : { ...check.Header, Host: [joinHostPort(host, port)] };
+  const Header = hasHost
+    ? check.Header
+    : { ...check.Header, Host: [joinHostPort(host || '127.0.0.1', port)] };
   return {
     ...planned,
-    address: allowed.address,
-    check: { ...check, Header, TLSServerName: check.TLSServerName || host },
+    address: allowed,
+    check: { ...check, Header, TLSServerName: check.TLSServerName || (isIP(host) === 0 ? host : '') },
   };
 }

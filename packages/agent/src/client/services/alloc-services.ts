@@ -436,7 +436,11 @@ export class AllocServices {
             clock: this.#deps.clock,
             slots: this.#deps.registry.slots.for(this.#served.alloc().Namespace),
             runScript,
-            egress: () => checkEgress(this.#served.alloc(), this.#deps.registry.egressOf),
+            egress: () =>
+              checkEgress(this.#served, {
+                egress: this.#deps.registry.egressOf?.(this.#served.alloc().ID),
+                driverNetwork: (task) => this.#networks.of(task),
+              }),
             isRecovering,
             isFrozen,
             taskStartedMs: startedMs,

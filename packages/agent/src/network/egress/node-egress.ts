@@ -35,6 +35,7 @@ import { Denials } from './denials.ts';
 import { EgressHost, type EgressSupport } from './egress-host.ts';
 import { type EgressSource, Sender, Senders } from './senders.ts';
 import { type OpenServices, planEgressTable, type RuledSender } from './table.ts';
+import { listenersHeld } from './task-listeners.ts';
 
 const Stored = struct('egress', { view: EgressView, senders: list(Sender) });
 
@@ -54,6 +55,10 @@ export interface AllocEgress {
   readonly places: EgressPlaces;
   /** Whether an address and TCP port lead to the allocation's namespace. */
   readonly isOwn: (address: string, port: number) => boolean;
+  /** Whether an address is one of this host's. */
+  readonly isLocal: (address: string) => boolean;
+  /** Whether the allocation's tasks hold all of the host's listeners on a TCP port. Undefined if there is none. */
+  readonly holdsPort: (port: number) => Promise<boolean | undefined>;
 }
 
 /** The outbound rules of a node. Each change resolves once the kernel has it. */
@@ -168,7 +173,12 @@ export class NodeEgress {
       return undefined;
     const isOwn = (Address: string, Port: number): boolean =>
       this.#isOwn(ruled, { Address, Port, Protocol: 'tcp' });
-    return { rules: ruled.rules, places: this.#places(), isOwn };
+    const isLocal = (address: string): boolean =>
+      networkHas('127.0.0.0/8', address) || this.#deps.localNetworks().addresses.includes(address);
+    const cgroups = (ruled.sources ?? []).flatMap(({ cgroup }) => cgroup ?? []);
+    const holdsPort = async (port: number) =>
+      (await listenersHeld([`${port}/tcp`], cgroups)).get(`${port}/tcp`);
+    return { rules: ruled.rules, places: this.#places(), isOwn, isLocal, holdsPort };
   }
 
   /** Restores what another program has removed. */

@@ -59,3 +59,16 @@ test('a grant is an address, a network, private or nodes, with valid ports', () 
   assert.match(errors(...Array(257).fill('private')), /more than 256 grants/);
   assert.match(errors(`nodes:${Array(65).fill(80)}`), /more than 64 ports/);
 });
+
+test('private covers link-local and multicast addresses, except from cluster mode and for metadata services', () => {
+  const allows = (address: string, isCluster: boolean): boolean => {
+    const rules = egressRules(
+      { Allow: [parseEgressGrant('private')], ConfinedOnly: true },
+      { server: [], isCluster },
+    );
+    return allowsEgress(rules, { address, port: 123, place: placeOf(places, address) });
+  };
+  for (const address of ['169.254.169.123', '224.0.0.251', '255.255.255.255', 'ff02::fb'])
+    assert.deepEqual([allows(address, false), allows(address, true)], [true, false], address);
+  assert.equal(allows('169.254.169.254', false), false);
+});

@@ -28,9 +28,11 @@ export interface EgressSubject {
   readonly isCluster: boolean;
 }
 
-/** The ports of the nodes that `nodes` opens only if it names them. */
+/** What `nodes` and `private` leave closed. `nodes` opens these ports only if it names them. */
 interface ClosedPorts {
   readonly server: readonly number[];
+  /** From cluster mode, `private` does not cover link-local addresses, among which a cloud may have further services. */
+  readonly isCluster?: boolean;
   /** For an allocation in cluster mode: the range of dynamic ports, and the static ports that are exempt from it. */
   readonly dynamic?: { readonly range: PortSpan; readonly except: readonly number[] };
 }
@@ -87,6 +89,8 @@ export function egressRules({ Allow, Internet }: NamespaceEgress, closed: Closed
     grants
       .filter(({ To, Ports }) => To === 'nodes' && Boolean(Ports?.length) === hasPorts)
       .map((grant) => allow({ place: 'node' }, grant));
+  const ofPrivate = (place: EgressPlace): EgressRule[] =>
+    grants.filter(({ To }) => To === 'private').map((grant) => allow({ place }, grant));
   const closedPorts = [
     ...closed.server.map((port): PortSpan => [port, port]),
     ...(closed.dynamic ? withoutPorts(closed.dynamic.range, closed.dynamic.except) : []),
@@ -100,8 +104,9 @@ export function egressRules({ Allow, Internet }: NamespaceEgress, closed: Closed
     deny('node'),
     deny('task'),
     ...ofNetworks(false),
+    ...(closed.isCluster ? [] : ofPrivate('reserved')),
     deny('reserved'),
-    ...grants.filter(({ To }) => To === 'private').map((grant) => allow({ place: 'private' }, grant)),
+    ...ofPrivate('private'),
     deny('private'),
     { to: { place: 'internet' }, isAllowed: Internet !== false },
   ];

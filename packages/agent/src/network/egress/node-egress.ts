@@ -334,6 +334,7 @@ export class NodeEgress {
     const closesRange = sender.isCluster && this.knows(sender.namespace);
     const rules = egressRules(egress, {
       server: this.#view.ServerPorts ?? [],
+      isCluster: sender.isCluster,
       ...(closesRange && { dynamic: { range: this.#dynamicPorts, except: StaticPorts ?? [] } }),
     });
     return { ...sender, rules, ownPorts: OwnPorts };

@@ -77,6 +77,7 @@ function judgeAddress(
   const { MinDynamicPort: first = 0, MaxDynamicPort: last = 0 } = node?.NodeResources ?? {};
   const rules = egressRules(egress, {
     server: view.ServerPorts ?? [],
+    isCluster: subject.isCluster,
     ...(subject.isCluster && { dynamic: { range: [first, last], except: policy.StaticPorts ?? [] } }),
   });
   const target = { address, port, place: placeOf(placesOf(view.NodeAddresses ?? [], []), address) };

@@ -61,15 +61,16 @@ export function buildNetworks(
     { machine, random, log, makerOf, dockerGateway, cluster },
   );
   const egress = buildEgress(clientOptions, { ...dependencies, machine, log }, cluster);
+  const outbound = new EgressFeed(clientOptions.region, { ...dependencies, ...client, egress, changes });
   return {
     networks,
     cluster,
     incoming,
-    outbound: new EgressFeed(clientOptions.region, { ...dependencies, ...client, egress, changes }),
+    outbound,
     fingerprinters: [
       ...networkFingerprinters(new NetworkDetector(options, machine), { log }),
       clusterFingerprinter({ machine, isServer, conditions: () => cluster.conditions() }),
-      egressFingerprinter(egress),
+      egressFingerprinter(outbound),
       hostCheckFingerprinter(
         { networks: options, ingress },
         { machine, firewall: networks.firewall, gate: new ChangeGate(changes, clock), dockerGateway },

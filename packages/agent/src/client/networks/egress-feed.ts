@@ -39,6 +39,7 @@ export class EgressFeed {
   /** Whether the servers are too old to have outbound rules. */
   #isUnsupported = false;
   #isFollowing = false;
+  #hasAllocations = false;
 
   constructor(region: string, dependencies: EgressFeedDependencies) {
     this.egress = dependencies.egress;
@@ -60,11 +61,19 @@ export class EgressFeed {
 
   /** Starts to follow the servers and the host, once the node has an allocation and can enforce rules. */
   async follow(): Promise<void> {
+    this.#hasAllocations = true;
     if (!(await this.egress.support()).rules || this.#isFollowing || this.#work.signal.aborted) return;
     this.#isFollowing = true;
     this.#work.run('outbound rules', (signal) => this.#followServers(signal));
     this.#work.run('outbound rules check', (signal) => this.#followHost(signal));
     this.#work.run('outbound denials', (signal) => this.#reportDenials(signal));
+  }
+
+  /** Returns for which tasks the node enforces rules. If nftables is new, it starts to enforce them for those that run. */
+  async support(): ReturnType<NodeEgress['support']> {
+    const support = await this.egress.support();
+    if (support.rules && this.#hasAllocations) await this.follow();
+    return support;
   }
 
   /** Resolves once the node has a namespace's rules as of `index`. If it has older ones, it waits only briefly. */

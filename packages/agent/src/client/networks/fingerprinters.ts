@@ -12,8 +12,9 @@ import {
   NodeNetworkResource,
 } from '@serai/api';
 import type { Logger } from '#base';
-import { clusterHostProblems, type NetworkDetector, type NetworkHost, type NodeEgress } from '#network';
+import { clusterHostProblems, type NetworkDetector, type NetworkHost } from '#network';
 import type { Fingerprint, Fingerprinter } from '../fingerprint/fingerprinter.ts';
+import type { EgressFeed } from './egress-feed.ts';
 
 /** Interval in milliseconds between fingerprints. Plugins are often installed while the agent runs. */
 const networksPeriodMs = 15_000;
@@ -78,16 +79,16 @@ export function clusterFingerprinter(of: {
 }
 
 /** Returns the fingerprinter that shows for which tasks the node enforces outbound rules. */
-export function egressFingerprinter(egress: NodeEgress): Fingerprinter {
+export function egressFingerprinter(outbound: EgressFeed): Fingerprinter {
   return {
     name: 'egress_rules',
     periodMs: networksPeriodMs,
     detect: async () => {
-      const { rules, cgroups } = await egress.support();
+      const { rules, cgroups } = await outbound.support();
       const attributes = {
         ...(rules && featureAttribute('egressRules')),
         ...(cgroups && featureAttribute('hostEgressRules')),
-        ...conditionAttributes(egress.conditions()),
+        ...conditionAttributes(outbound.egress.conditions()),
       };
       return { attributes };
     },

@@ -30,6 +30,12 @@ export function unenforceableMode(group: TaskGroup, isConfined: boolean): string
     : `the network mode ${JSON.stringify(mode)}`;
 }
 
+/** Whether a task runs in a Podman without root, whose networks the host can't see. */
+export function isRootlessPodman(node: Node | undefined, { Driver, Config }: Task): boolean {
+  const socket = Config?.['socket'] ? `${String(Config['socket'])}.` : '';
+  return Driver === 'podman' && node?.Attributes?.[`driver.podman.${socket}rootless`] === 'true';
+}
+
 /** Returns what a node lacks to enforce outbound rules for a group, if anything. */
 export function missingEgressSupport(node: Node | undefined, group: TaskGroup): string | undefined {
   const tasks = group.Tasks ?? [];
@@ -40,11 +46,7 @@ export function missingEgressSupport(node: Node | undefined, group: TaskGroup): 
     tasks.some((task) => attachmentOf(group, task, true) === 'host')
   )
     return 'cgroup v2, Linux 5.14 and an nft that knows "socket cgroupv2"';
-  const isRootless = ({ Driver, Config }: Task): boolean => {
-    const socket = Config?.['socket'] ? `${String(Config['socket'])}.` : '';
-    return Driver === 'podman' && node?.Attributes?.[`driver.podman.${socket}rootless`] === 'true';
-  };
-  return tasks.some(isRootless) ? 'a Podman that runs as root' : undefined;
+  return tasks.some((task) => isRootlessPodman(node, task)) ? 'a Podman that runs as root' : undefined;
 }
 
 /** Returns why a group's outbound rules are not enforced on a node, or undefined if they are. */

@@ -3,7 +3,7 @@
 
 import { createHash } from 'node:crypto';
 import { AppError, type Clock, retry } from '#base';
-import { attachmentOf, missingEgressSupport } from '#model';
+import { attachmentOf, isRootlessPodman } from '#model';
 import type { EgressSource } from '#network';
 import type { EgressFeed } from '../../networks/egress-feed.ts';
 import type { TaskContext, TaskHook, TaskRun } from '../../task/task-hook.ts';
@@ -11,10 +11,9 @@ import { cgroupOf, untilKnown } from './guest-source.ts';
 
 type Source = Omit<EgressSource, 'task'>;
 
-/** Returns `engine` or `host` if the rules can recognize a task by a MAC address or a cgroup of its own. */
+/** Returns `engine` or `host` if the rules can recognize a task by a MAC address or a cgroup of its own, even if only once nftables is installed. */
 function ownAttachment({ group, task, job, node }: TaskContext): string {
-  const isCovered = missingEgressSupport(node, { ...group, Tasks: [task] }) === undefined;
-  return isCovered ? attachmentOf(group, task, Boolean(job.ConfinedAs)) : '';
+  return isRootlessPodman(node, task) ? '' : attachmentOf(group, task, Boolean(job.ConfinedAs));
 }
 
 /** Returns a locally administered MAC address for a container, unless its job has chosen one. A kept container keeps it. */

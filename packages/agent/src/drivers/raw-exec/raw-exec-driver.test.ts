@@ -3,7 +3,9 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { VirtualClock } from '#testing';
+import { featureAttribute } from '@serai/api';
+import { missingEgressSupport } from '#model';
+import { mockNode, mockTask, mockTaskGroup, VirtualClock } from '#testing';
 import type { TaskStart } from '../contract.ts';
 import type { DriverDependencies } from '../driver-factory.ts';
 import { RawExecDriver } from './raw-exec-driver.ts';
@@ -26,4 +28,15 @@ test("a recovered task's first sample omits the CPU time from before the recover
   await clock.advance(1_000);
   userMs += 250;
   assert.equal((await driver.stats('web')).ResourceUsage?.CpuStats?.Percent, 25);
+});
+
+test('with no_cgroups, the node reports that outbound rules miss its tasks', async () => {
+  const group = mockTaskGroup({ Networks: null, Tasks: [mockTask({ Driver: 'raw_exec' })] });
+  const gap = async (noCgroups: boolean): Promise<string | undefined> => {
+    const driver = new RawExecDriver({ enabled: true, noCgroups }, {} as DriverDependencies);
+    const { attributes } = await Object.assign(driver, { prepare: async () => {} }).fingerprint();
+    const Attributes = { ...attributes, ...featureAttribute('egressRules'), ...featureAttribute('hostEgressRules') };
+    return missingEgressSupport(mockNode({ Attributes }), group);
+  };
+  assert.deepEqual([await gap(false), await gap(true)], [undefined, 'raw_exec without no_cgroups']);
 });

@@ -159,7 +159,10 @@ export abstract class SupervisedDriver implements TaskDriver {
     return {
       health: 'healthy',
       description: 'Healthy',
-      attributes: { [`driver.${this.name}`]: '1', ...found },
+      attributes: {
+[`driver.${this.name}`]: '1',
+...(this.#options.noCgroups && { [`driver.${this.name}.no_cgroups`]: 'true' }),
+...found },
     };
   }
 

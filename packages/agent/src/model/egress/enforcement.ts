@@ -41,10 +41,10 @@ export function missingEgressSupport(node: Node | undefined, group: TaskGroup): 
   const tasks = group.Tasks ?? [];
   if (groupModeOf(group) === 'none') return undefined;
   if (!nodeSupports(node, 'egressRules')) return 'a current Serai agent that runs as root, and nftables';
-  if (
-    !nodeSupports(node, 'hostEgressRules') &&
-    tasks.some((task) => attachmentOf(group, task, true) === 'host')
-  )
+  const onHost = tasks.filter((task) => attachmentOf(group, task, true) === 'host');
+  const bare = onHost.find(({ Driver }) => node?.Attributes?.[`driver.${Driver}.no_cgroups`] === 'true');
+  if (bare) return `${bare.Driver} without no_cgroups`;
+  if (onHost.length > 0 && !nodeSupports(node, 'hostEgressRules'))
     return 'cgroup v2, Linux 5.14 and an nft that knows "socket cgroupv2"';
   return tasks.some((task) => isRootlessPodman(node, task)) ? 'a Podman that runs as root' : undefined;
 }

@@ -75,6 +75,8 @@ export interface Confinement {
   readonly taskNetworks: readonly string[];
   /** The addresses of the cluster's nodes, whose firewalls admit connections from each other. */
   readonly nodeAddresses: readonly string[];
+  /** Set if the job is not confined, so that only `outbound` applies, and to all addresses. */
+  readonly isOperators?: boolean;
   /** The outbound rules of the job's namespace for all other addresses. The first that matches decides. */
   readonly outbound?: {
     readonly namespace: string;

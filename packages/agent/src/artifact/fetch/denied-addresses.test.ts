@@ -41,3 +41,19 @@ test("the networks of Docker's bridges are found in the routes", () => {
     'Iface\tDestination\neth0\t0000000A\t0\t1\t0\t0\t0\t000000FF\ndocker0\t000011AC\t0\t1\t0\t0\t0\t0000FFFF\n';
   assert.deepEqual(routedEngineNetworks(table), ['172.17.0.0/16']);
 });
+
+test("only the outbound rules decide for an operator's job, also about nodes", () => {
+  const nodes = ['127.0.0.0/8', '10.0.0.5'];
+  const rules = [
+    { networks: nodes, ports: [[9000, 9000] as const], isAllowed: true },
+    { networks: nodes, isAllowed: false },
+  ];
+  const confinement = { taskNetworks: [], nodeAddresses: ['10.0.0.5'], outbound: { namespace: 'red', rules } };
+  const check = addressCheck({ ...confinement, isOperators: true });
+  for (const address of ['10.0.0.5', '127.0.0.1']) {
+    assert.equal(check(address, 9000, 'it'), undefined);
+    assert.match(String(check(address, 22, 'it')), /serai namespace egress -allow=/);
+    assert.equal(addressCheck(confinement)(address, 9000, 'it')?.code, 'denied');
+  }
+  assert.equal(check('10.0.0.5', 443, 'it'), undefined);
+});

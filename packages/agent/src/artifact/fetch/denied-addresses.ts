@@ -42,7 +42,8 @@ export function addressCheck(
   metadata: readonly string[] = metadataAddresses,
 ): AddressCheck {
   const always = blockListOf(metadata);
-  const internal = blockListOf(confinement ? [...nodeNetworks, ...confinement.taskNetworks] : []);
+  const isConfined = confinement !== undefined && !confinement.isOperators;
+  const internal = blockListOf(isConfined ? [...nodeNetworks, ...confinement.taskNetworks] : []);
   const nodes = blockListOf(confinement?.nodeAddresses ?? []);
   const outbound = (confinement?.outbound?.rules ?? []).map((rule) => ({
     ...rule,
@@ -63,7 +64,9 @@ export function addressCheck(
         'denied',
         `${what} is on the node's loopback, link-local or task network (${address}): ${remedy}`,
       );
-    if (!nodes.check(address, family)) {
+    const isNode = nodes.check(address, family);
+    if (isNode && ingressPorts.includes(port)) return undefined;
+    if (!isNode || !isConfined) {
       const rule = outbound.find(
         ({ list, ports }) =>
           list.check(address, family) &&
@@ -73,7 +76,6 @@ export function addressCheck(
         ? outboundError(confinement, what, joinHostPort(address, port))
         : undefined;
     }
-    if (ingressPorts.includes(port)) return undefined;
     return new AppError(
       'denied',
       `${what} is port ${port} of a node (${address}), where artifacts may use only ports ${ingressPorts.join(' and ')}: publish it through the ingress, ${remedy}`,

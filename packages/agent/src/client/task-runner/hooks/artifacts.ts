@@ -105,6 +105,7 @@ function stagingDownloader({
       const confinement =
         context.job.ConfinedAs || egress
           ? {
+              ...(!context.job.ConfinedAs && { isOperators: true }),
               taskNetworks: networks?.taskNetworks() ?? [],
               nodeAddresses: (await nodeAddresses?.(signal)) ?? [],
               ...(egress && { outbound: { namespace: alloc.Namespace, rules: byNetworks(egress) } }),

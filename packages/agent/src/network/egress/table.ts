@@ -6,6 +6,7 @@
 //   from_<allocation>   jumps to its rules, which accept or return; what returns is counted and dropped
 //   rules_<hash>        DNS, the catalog, the ingress and the namespace's own ports, then the rules of `egressRules`
 //   to_<allocation>     for a denied port of this node: accepts it after all if the listener is a task of the namespace
+//   via_<allocation>    the same for a published port, by the address that it is translated to
 //
 // It drops rather than rejects, so that a repeated packet passes once a new port or grant is known.
 
@@ -67,7 +68,7 @@ const cgroupMap = (cgroups: readonly string[], verdict: string, onChange: 'refil
   elements: cgroups.map((cgroup) => `${cgroup} : ${verdict}`),
   onChange,
 });
-/** The connection mark that hands the decision to the input chain. */
+/** The connection mark that hands the decision to the chains after address translation. */
 const markOf = ({ allocId }: Sender): string => `0x${digest(allocId).slice(0, 8)}`;
 
 /** Adds a set for each address family, and returns a rule for each that accepts its elements. */
@@ -173,8 +174,8 @@ function addListeners({ sets, chains }: Parts, namespace: string, cgroups: reado
   return name;
 }
 
-/** Adds an allocation's chains. Returns whether the input chain may have to decide for it. */
-function addSender(parts: Parts, sender: RuledSender, neighbors: readonly Sender[]): boolean {
+/** Adds an allocation's chains. */
+function addSender(parts: Parts, sender: RuledSender, neighbors: readonly Sender[]): void {
   const id = digest(sender.allocId);
   const mark = markOf(sender);
   const count = families.flatMap(({ ip, type }) => {
@@ -189,14 +190,13 @@ function addSender(parts: Parts, sender: RuledSender, neighbors: readonly Sender
   const judge = `jump ${addRules(parts, sender, neighbors)}`;
   const deny = `goto deny_${id}`;
   const cgroups = cgroupsOf(neighbors);
-  if (cgroups.length === 0) {
-    parts.chains.set(`from_${id}`, { rules: [judge, deny] });
-    return false;
-  }
   const ask = `ct state new ${transport} fib daddr type local ct mark set ${mark} accept`;
   parts.chains.set(`from_${id}`, { rules: [`ct mark ${mark} ct mark set 0`, judge, ask, deny] });
-  parts.chains.set(`to_${id}`, { rules: [`jump ${addListeners(parts, sender.namespace, cgroups)}`, deny] });
-  return true;
+  const listeners = cgroups.length > 0 ? [`jump ${addListeners(parts, sender.namespace, cgroups)}`] : [];
+  parts.chains.set(`to_${id}`, { rules: [...listeners, deny] });
+  const backends = sourcesOf(neighbors).flatMap(({ addresses }) => (addresses ?? []).map((each) => [each] as const));
+  const published = acceptAll(parts, `backends_${digest(sender.namespace)}`, backends, { hasPorts: false });
+  parts.chains.set(`via_${id}`, { rules: [...published, deny] });
 }
 
 /** Adds the chains that hand each packet to its allocation's chain. */
@@ -231,16 +231,14 @@ export function planEgressTable(input: TableInput): NftTable {
   const parts: Parts = { sets: new Map(), chains: new Map() };
   addCommon(parts, input);
   const byNamespace = Map.groupBy(input.senders, ({ namespace }) => namespace);
-  const asking = input.ruled.filter((sender) =>
-    addSender(parts, sender, byNamespace.get(sender.namespace) ?? []),
-  );
+  for (const sender of input.ruled) addSender(parts, sender, byNamespace.get(sender.namespace) ?? []);
   addSources(parts, input);
-  for (const chain of ['to', 'deny']) {
-    const elements = asking.map((sender) => `${markOf(sender)} : goto ${chain}_${digest(sender.allocId)}`);
+  for (const chain of ['to', 'via']) {
+    const elements = input.ruled.map((sender) => `${markOf(sender)} : goto ${chain}_${digest(sender.allocId)}`);
     parts.sets.set(`marks_${chain}`, { type: 'mark : verdict', elements });
   }
   // A published port is translated, and so never reaches the input chain.
-  const translated = [...notFirst, 'ct status dnat ct mark vmap @marks_deny'];
+  const translated = [...notFirst, 'ct status dnat ct mark vmap @marks_via'];
   const hooks = [
     nftChain('translated', 'filter hook prerouting priority -99', translated),
     nftChain('translated_local', 'filter hook output priority -99', translated),

@@ -6,7 +6,7 @@ import { digest } from '../cluster/rules.ts';
 import type { NftSet } from '../nft-table.ts';
 import type { Sender } from './senders.ts';
 
-/** Maximum number of denied destinations that are counted for one allocation and address family. Further ones are only dropped. */
+/** Maximum number of denied destinations that are counted for one allocation and address family within 30 seconds. Further ones are only dropped. */
 const maxDenialsPerAlloc = 32;
 /** Maximum number of one namespace's denied destinations that a node remembers. It forgets the oldest. */
 const maxDenialsPerNamespace = 256;
@@ -16,10 +16,10 @@ const keptMinutes = 60;
 /** Returns the name of the set with an allocation's denials. `ip` is `ip` or `ip6`. */
 export const denialSetName = (allocId: string, ip: string): string => `denied_${digest(allocId)}_${ip}`;
 
-/** Returns the declaration of a set of denials for a type of address. */
+/** Returns the declaration of a set of denials for a type of address. It keeps each for only a few readings. */
 export const denialSet = (type: string): NftSet => ({
   type: `${type} . inet_proto . inet_service`,
-  options: `flags dynamic, timeout; timeout ${keptMinutes}m; gc-interval 5m; size ${maxDenialsPerAlloc};`,
+  options: `flags dynamic, timeout; timeout 30s; gc-interval 5s; size ${maxDenialsPerAlloc};`,
   elements: [],
   onChange: 'keep',
 });

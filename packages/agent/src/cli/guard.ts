@@ -158,6 +158,7 @@ export function impactLines(impact: ChangeImpact, { Kind, Spec, Cascade }: Propo
       Kept,
     ),
     ...section('This lifts restrictions:', Weakened),
+    ...section('This cuts off connections:', impact.CutOff),
     ...(impact.MissingHistory ? [impact.MissingHistory] : []),
     ...exposedLines(impact),
     ...restartLines(Restarts),

@@ -83,6 +83,8 @@ export const ChangeImpact = struct('ChangeImpact', {
   InUse: list(str),
   /** The restrictions that the write lifts. */
   Weakened: list(str),
+  /** The connections that running jobs lose by the write. */
+  CutOff: opt(list(str)),
   /** Set if a deletion removes more than its request names: not only the object's contents, and links to it. */
   RemovesOthers: opt(bool),
   /** For a person: the secrets that they could read, which only the operator can replace. */
@@ -107,4 +109,4 @@ export interface ChangeImpact extends Static<typeof ChangeImpact> {}
 
 /** Whether a change loses or weakens something that its request doesn't name, so that a script must accept that too. */
 export const needsConsent = (impact: ChangeImpact, { Spec }: Pick<ProposedChange, 'Spec'>): boolean =>
-  Boolean(impact.Weakened?.length || (Spec === '' ? impact.RemovesOthers : impact.Kept?.length));
+  Boolean(impact.Weakened?.length || impact.CutOff?.length || (Spec === '' ? impact.RemovesOthers : impact.Kept?.length));

@@ -21,6 +21,7 @@ function ImpactNotices({
     [strings.removed, impact?.Removed],
     [kept, impact?.Kept],
     [strings.weakened, impact?.Weakened],
+    [strings.cutOff, impact?.CutOff],
   ] as const;
   return (
     <>

@@ -180,6 +180,7 @@ export const changeImpactStrings = {
   kept: 'These remain',
   inherited: 'These name a deleted object of that name, and will apply to the new one',
   weakened: 'Saving lifts restrictions',
+  cutOff: 'Saving cuts off connections',
   unknown: 'Could not determine what this deletes',
   save: (name: string): string => `Save ${name}?`,
   saveAnyway: 'Save anyway',

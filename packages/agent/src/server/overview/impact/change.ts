@@ -42,6 +42,7 @@ import {
   needsWithdrawal,
   tasksRestartedByWithdrawal,
 } from '../../keyring/withdrawal.ts';
+import { cutOff } from './cut-off.ts';
 
 type Context = KeyringContext & OffBoardingContext;
 
@@ -172,7 +173,7 @@ export function unnamedLosses(state: StateReader, change: ProposedChange, cascad
   if (!needsConsent(impact, change)) return [];
   if (change.Spec === '')
     return [...(impact.Weakened ?? []), ...(impact.Removed ?? []).map((line) => `it also deletes ${line}`)];
-  return [...(impact.Weakened ?? []), ...(impact.Kept ?? []).map((line) => `it inherits ${line}`)];
+  return [...(impact.Weakened ?? []), ...(impact.CutOff ?? []), ...(impact.Kept ?? []).map((line) => `it inherits ${line}`)];
 }
 
 /** Computes what a deletion or a write would remove, leave behind or weaken. */
@@ -187,6 +188,7 @@ function changeImpact(state: StateReader, change: ProposedChange, cascade?: Casc
       InUse: null,
       Kept: kind ? leftovers(state, { kind, name }) : null,
       Weakened: weakened(state, change),
+      ...(Kind === 'namespace' && cutOff(state, change)),
     };
   const plain = kind && !change.Cascade ? affectedBy(state, { kind, name }) : undefined;
   const isRejected = plain?.some(({ fate }) => fate === 'in use');

@@ -12,6 +12,7 @@ import {
   NodeNetworkResource,
 } from '@serai/api';
 import type { Logger } from '#base';
+import { placeOf, placesOf, publicAddressesAttribute } from '#model';
 import { clusterHostProblems, type NetworkDetector, type NetworkHost } from '#network';
 import type { Fingerprint, Fingerprinter } from '../fingerprint/fingerprinter.ts';
 import type { EgressFeed } from './egress-feed.ts';
@@ -78,14 +79,16 @@ export function clusterFingerprinter(of: {
   };
 }
 
-/** Returns the fingerprinter that shows for which tasks the node enforces outbound rules. */
+/** Returns the fingerprinter that shows for which tasks the node enforces outbound rules, and its addresses for those of others. */
 export function egressFingerprinter(outbound: EgressFeed): Fingerprinter {
   return {
     name: 'egress_rules',
     periodMs: networksPeriodMs,
-    detect: async () => {
+    detect: async ({ host }) => {
       const { rules, cgroups } = await outbound.support();
+      const publics = host.addresses().flatMap(({ address }) => (placeOf(placesOf([], []), address) === 'internet' ? address : []));
       const attributes = {
+        ...(publics.length > 0 && { [publicAddressesAttribute]: publics.join() }),
         ...(rules && featureAttribute('egressRules')),
         ...(cgroups && featureAttribute('hostEgressRules')),
         ...conditionAttributes(outbound.egress.conditions()),

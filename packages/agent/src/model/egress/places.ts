@@ -10,6 +10,9 @@ export type EgressPlace = (typeof egressPlaces)[number];
 /** The networks of each place. */
 export type EgressPlaces = Readonly<Record<EgressPlace, readonly string[]>>;
 
+/** The node attribute that lists the public addresses of a machine's interfaces, separated by commas. */
+export const publicAddressesAttribute = 'unique.network.public-addresses';
+
 /** Returns the networks of each place, given the nodes' addresses and a node's networks for tasks. */
 export const placesOf = (nodes: readonly string[], tasks: readonly string[]): EgressPlaces => ({
   metadata: metadataAddresses,

@@ -4,13 +4,13 @@
 import { Network_Denials, Network_GetEgress, Network_ReportDenials } from '@serai/api';
 import { AppError, splitHostPort } from '#base';
 import { type Args, type Endpoint, endpoint, type Reply, type ServerCall } from '../core/endpoint.ts';
-import { digestOf, maxBlockMs, query, queryMetaAt } from '../core/query.ts';
+import { maxBlockMs, query, queryMetaAt } from '../core/query.ts';
 import type { NetworkContext } from './context.ts';
-import { egressView, isInUse, type ServerFacts } from './egress-view.ts';
+import { digestOfView, egressView, isInUse, type ServerFacts } from './egress-view.ts';
 
 /** Time in milliseconds between two computations of a node's outbound rules, however often allocations change. */
 const recomputeMs = 250;
-const tables = ['namespaces', 'nodes', 'allocs', 'schema'] as const;
+const tables = ['namespaces', 'nodes', 'allocs', 'ingressHosts', 'schema'] as const;
 
 /** Returns the servers' addresses and ports. */
 export const serverFacts = ({
@@ -34,7 +34,7 @@ async function awaitView(
   for (;;) {
     const state = store.snapshot();
     const View = egressView(state, args.NodeID, serverFacts(context));
-    const Digest = digestOf(View);
+    const Digest = digestOfView(View);
     const leftMs = endMs - clock.monotonicMs();
     if (Digest !== args.Digest || leftMs <= 0)
       return { ...queryMetaAt(state.index), Digest, View: Digest === args.Digest ? null : View };

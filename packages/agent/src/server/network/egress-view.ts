@@ -2,7 +2,8 @@
 // Derives what a node needs to enforce outbound rules from the cluster state. Pure.
 
 import { isIP } from 'node:net';
-import { type EgressPolicy, type EgressView, egressOf } from '@serai/api';
+import { type EgressPolicy, type EgressView, egressOf, type Node } from '@serai/api';
+import { tcpPortOfHost } from '#ingress';
 import {
   type EgressSubject,
   egressFor,
@@ -11,9 +12,11 @@ import {
   isClientTerminal,
   networkHas,
   parsePortSpan,
+  publicAddressesAttribute,
   usesClusterNetwork,
 } from '#model';
 import type { AllocOutline, StateReader } from '#state';
+import { digestOf } from '../core/query.ts';
 import { addressesOf, nodeAddresses } from './node-addresses.ts';
 
 /** The servers' addresses, which count as those of nodes, and the ports that only agents connect to. */
@@ -22,7 +25,14 @@ export interface ServerFacts {
   readonly ports: readonly number[];
 }
 
-type Ports = readonly (ReturnType<typeof hostPortsOf>[number] & { readonly nodeId: string })[];
+type OwnPorts = NonNullable<EgressPolicy['OwnPorts']>;
+
+interface NamespacePorts {
+  readonly everywhere: OwnPorts;
+  /** Those on loopback, by node. */
+  readonly local: ReadonlyMap<string, OwnPorts>;
+  readonly statics: readonly number[];
+}
 
 /** Returns what decides which rules apply to an allocation. */
 export const subjectOf = ({ Job, TaskGroup }: AllocOutline): EgressSubject => ({
@@ -36,27 +46,45 @@ const isLoopback = (address: string): boolean => networkHas('127.0.0.0/8', addre
 /** The other tasks of a failed allocation may still be finishing. */
 const mayRun = (alloc: AllocOutline): boolean => !isClientTerminal(alloc) || alloc.ClientStatus === 'failed';
 
-const known = new WeakMap<StateReader, Map<string, Ports>>();
+/** Maximum number of a node's further public addresses that outbound rules know. The others count as the internet. */
+const maxPublicAddresses = 16;
 
-/** All nodes that ask about one snapshot share the result. */
-function portsOfNamespace(state: StateReader, namespace: string): Ports {
-  const byNamespace = known.get(state) ?? new Map<string, Ports>();
-  known.set(state, byNamespace);
-  const ports =
-    byNamespace.get(namespace) ??
-    [...state.jobs({ namespace })]
-      .flatMap(({ ID }) => [...state.allocOutlinesIncludingPurged(namespace, ID)])
-      .filter((alloc) => !isClientTerminal(alloc))
-      .flatMap((alloc) => {
-        const running = (task: string) => {
-          const found = state.alloc(alloc.ID)?.TaskStates?.[task];
-          return found?.State === 'running' ? found : undefined;
-        };
-        return hostPortsOf(alloc, running).map((port) => ({ ...port, nodeId: alloc.NodeID }));
-      })
-      .filter(({ address, port }) => isPlainAddress(address) && port > 0);
-  byNamespace.set(namespace, ports);
-  return ports;
+/** Returns a function that computes once for each snapshot and key, so that all nodes that ask share the result. */
+function shared<T>(): (state: StateReader, key: string, compute: () => T) => T {
+  const known = new WeakMap<StateReader, Map<string, T>>();
+  return (state, key, compute) => {
+    const byKey = known.get(state) ?? new Map<string, T>();
+    const value = byKey.get(key) ?? compute();
+    known.set(state, byKey.set(key, value));
+    return value;
+  };
+}
+
+const sharedPorts = shared<NamespacePorts>();
+const sharedMachines = shared<Pick<EgressView, 'NodeAddresses' | 'Ingresses'>>();
+
+function portsOfNamespace(state: StateReader, namespace: string): NamespacePorts {
+  const ports = [...state.jobs({ namespace })]
+    .flatMap(({ ID }) => [...state.allocOutlinesIncludingPurged(namespace, ID)])
+    .filter((alloc) => !isClientTerminal(alloc))
+    .flatMap((alloc) => {
+      const running = (task: string) => {
+        const found = state.alloc(alloc.ID)?.TaskStates?.[task];
+        return found?.State === 'running' ? found : undefined;
+      };
+      return hostPortsOf(alloc, running).map((port) => ({ ...port, nodeId: alloc.NodeID }));
+    })
+    .filter(({ address, port }) => isPlainAddress(address) && port > 0);
+  const own = (some: typeof ports): OwnPorts =>
+    some.flatMap(({ address, port, ownProtocols }) =>
+      ownProtocols.map((Protocol) => ({ Address: address, Protocol, Port: port })),
+    );
+  const byNode = Map.groupBy(ports, ({ address, nodeId }) => (isLoopback(address) ? nodeId : ''));
+  return {
+    everywhere: own(byNode.get('') ?? []),
+    local: new Map(Array.from(byNode, ([nodeId, some]) => [nodeId, nodeId ? own(some) : []])),
+    statics: [...new Set(ports.flatMap(({ isStatic, port }) => (isStatic ? port : [])))],
+  };
 }
 
 /** Returns a namespace's rules for a node. They have its ports only if the node has an allocation that needs them. */
@@ -66,27 +94,34 @@ function policyOf(state: StateReader, Namespace: string, onNode: readonly AllocO
     (alloc) => alloc.Namespace === Namespace && egressFor(Egress, subjectOf(alloc), true),
   );
   if (!ruled) return { Namespace, Egress, OwnPorts: null, StaticPorts: null };
-  const ports = portsOfNamespace(state, Namespace);
-  const OwnPorts = ports
-    .filter(({ address, nodeId }) => nodeId === ruled.NodeID || !isLoopback(address))
-    .flatMap(({ address, port, ownProtocols }) =>
-      ownProtocols.map((Protocol) => ({ Address: address, Protocol, Port: port })),
-    );
+  const { everywhere, local, statics } = sharedPorts(state, Namespace, () => portsOfNamespace(state, Namespace));
+  const onLoopback = local.get(ruled.NodeID);
+  const OwnPorts = onLoopback ? [...everywhere, ...onLoopback] : everywhere;
   const published = onNode
     .filter((alloc) => subjectOf(alloc).isCluster)
-    .flatMap((alloc) => hostPortsOf(alloc));
-  const StaticPorts = [...ports, ...published].flatMap(({ isStatic, port }) => (isStatic ? port : []));
-  return { Namespace, Egress, OwnPorts, StaticPorts: [...new Set(StaticPorts)] };
+    .flatMap((alloc) => hostPortsOf(alloc))
+    .flatMap(({ isStatic, port }) => (isStatic ? port : []));
+  return { Namespace, Egress, OwnPorts, StaticPorts: [...new Set([...statics, ...published])] };
 }
 
+const publicAddressesOf = ({ Attributes }: Node): string[] =>
+  (Attributes?.[publicAddressesAttribute] ?? '').split(',', maxPublicAddresses).filter(isPlainAddress);
+
 function ingressesOf(state: StateReader): EgressView['Ingresses'] {
+  const ofRoutes = [...state.list('ingressHosts')].flatMap(({ Name }) => tcpPortOfHost(Name) ?? []);
   return state.byIndex('nodes', 'ingress', 'yes').flatMap((node) => {
     const listed = (node.Attributes?.['serai.ingress.ports'] ?? '80,443').split(',', 2);
-    const ports = listed.flatMap((text) => parsePortSpan(text)?.[0] ?? []);
-    return addressesOf(node)
+    const ports = [...listed.flatMap((text) => parsePortSpan(text)?.[0] ?? []), ...ofRoutes];
+    return [...new Set([...addressesOf(node), ...publicAddressesOf(node)])]
       .filter((address) => !isLoopback(address))
       .flatMap((Address) => ports.map((Port) => ({ Address, Port })));
   });
+}
+
+function machinesOf(state: StateReader, { hosts }: ServerFacts): Pick<EgressView, 'NodeAddresses' | 'Ingresses'> {
+  const publics = [...state.nodes()].flatMap(publicAddressesOf);
+  const addresses = new Set([...nodeAddresses(state).Addresses, ...publics, ...hosts.filter(isPlainAddress)]);
+  return { NodeAddresses: [...addresses].sort(), Ingresses: ingressesOf(state) };
 }
 
 /** Whether a node has an allocation with outbound rules, so that its view depends on other nodes and their allocations. */
@@ -105,6 +140,19 @@ export function egressView(state: StateReader, nodeId: string, servers: ServerFa
     ServerPorts: servers.ports.filter((port) => port > 0),
   };
   if (!isInUse(view)) return { ...view, NodeAddresses: null, Ingresses: null };
-  const addresses = new Set([...nodeAddresses(state).Addresses, ...servers.hosts.filter(isPlainAddress)]);
-  return { ...view, NodeAddresses: [...addresses].sort(), Ingresses: ingressesOf(state) };
+  return { ...view, ...sharedMachines(state, servers.hosts.join(), () => machinesOf(state, servers)) };
+}
+
+const digests = new WeakMap<object, string>();
+
+/** Returns a view's digest. It hashes each list that nodes share only once. */
+export function digestOfView(view: EgressView): string {
+  const once = (list: object | null): string => {
+    if (!list) return '';
+    const digest = digests.get(list) ?? digestOf(list);
+    digests.set(list, digest);
+    return digest;
+  };
+  const Policies = view.Policies?.map((policy) => ({ ...policy, OwnPorts: once(policy.OwnPorts) }));
+  return digestOf({ ...view, Policies, NodeAddresses: once(view.NodeAddresses), Ingresses: once(view.Ingresses) });
 }

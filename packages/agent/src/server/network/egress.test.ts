@@ -141,3 +141,25 @@ test("before all servers are upgraded, a user's block is refused, but a replicat
     /upgrade all servers first/,
   );
 });
+
+test("a node's public addresses are not the internet, and the ingress is open there with its TCP routes", () => {
+  const state = clusterWithRed();
+  const Attributes = { 'serai.ingress': 'true', 'unique.network.public-addresses': '203.0.113.7,0.0.0.0/0' };
+  state.write((tx) => {
+    tx.put('nodes', { ...must(tx.node('n2'), 'node'), Attributes });
+    for (const Name of ['tcp:5432', 'shop.example.com'])
+      tx.put('ingressHosts', { Name, Namespace: 'blue', JobID: 'db', CreateIndex: 1, ModifyIndex: 1 });
+  });
+  const { NodeAddresses, Ingresses } = egressView(state.snapshot, 'n1', noServers);
+  assert.deepEqual(NodeAddresses?.filter((each) => /^(203|0)\./.test(each)), ['203.0.113.7']);
+  assert.deepEqual(Ingresses?.flatMap(({ Address, Port }) => (Address === '203.0.113.7' ? Port : [])), [80, 443, 5432]);
+});
+
+test('the nodes share the large parts of their views', () => {
+  const state = clusterWithRed();
+  state.run('n2', 'red', 'app');
+  const { snapshot } = state;
+  const [a, b] = ['n1', 'n2'].map((id) => egressView(snapshot, id, noServers));
+  assert.equal(a?.NodeAddresses, b?.NodeAddresses);
+  assert.equal(a?.Policies?.[0]?.OwnPorts, b?.Policies?.[0]?.OwnPorts);
+});

@@ -30,6 +30,7 @@ test('a task that starts without nftables gets its rules once that is installed'
   assert.deepEqual([sources, asked], [[['a', 't', { cgroup: '/cgroup' }]], 0]);
 
   support.rules = true;
-  await egressFingerprinter(outbound).detect({} as never);
-  assert.equal(asked, 1);
+  const addresses = () => ['127.0.0.1', '10.0.0.1', '203.0.113.7', 'fe80::1'].map((address) => ({ address }));
+  const { attributes } = await egressFingerprinter(outbound).detect({ host: { addresses } } as never);
+  assert.deepEqual([asked, attributes?.['unique.network.public-addresses']], [1, '203.0.113.7']);
 });

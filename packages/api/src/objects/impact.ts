@@ -109,4 +109,8 @@ export interface ChangeImpact extends Static<typeof ChangeImpact> {}
 
 /** Whether a change loses or weakens something that its request doesn't name, so that a script must accept that too. */
 export const needsConsent = (impact: ChangeImpact, { Spec }: Pick<ProposedChange, 'Spec'>): boolean =>
-  Boolean(impact.Weakened?.length || impact.CutOff?.length || (Spec === '' ? impact.RemovesOthers : impact.Kept?.length));
+  Boolean(
+    impact.Weakened?.length ||
+      impact.CutOff?.length ||
+      (Spec === '' ? impact.RemovesOthers : impact.Kept?.length),
+  );

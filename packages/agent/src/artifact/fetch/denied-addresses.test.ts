@@ -48,7 +48,11 @@ test("only the outbound rules decide for an operator's job, also about nodes", (
     { networks: nodes, ports: [[9000, 9000] as const], isAllowed: true },
     { networks: nodes, isAllowed: false },
   ];
-  const confinement = { taskNetworks: [], nodeAddresses: ['10.0.0.5'], outbound: { namespace: 'red', rules } };
+  const confinement = {
+    taskNetworks: [],
+    nodeAddresses: ['10.0.0.5'],
+    outbound: { namespace: 'red', rules },
+  };
   const check = addressCheck({ ...confinement, isOperators: true });
   for (const address of ['10.0.0.5', '127.0.0.1']) {
     assert.equal(check(address, 9000, 'it'), undefined);

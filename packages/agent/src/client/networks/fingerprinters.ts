@@ -86,7 +86,9 @@ export function egressFingerprinter(outbound: EgressFeed): Fingerprinter {
     periodMs: networksPeriodMs,
     detect: async ({ host }) => {
       const { rules, cgroups } = await outbound.support();
-      const publics = host.addresses().flatMap(({ address }) => (placeOf(placesOf([], []), address) === 'internet' ? address : []));
+      const publics = host
+        .addresses()
+        .flatMap(({ address }) => (placeOf(placesOf([], []), address) === 'internet' ? address : []));
       const attributes = {
         ...(publics.length > 0 && { [publicAddressesAttribute]: publics.join() }),
         ...(rules && featureAttribute('egressRules')),

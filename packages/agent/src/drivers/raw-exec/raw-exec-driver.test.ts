@@ -35,7 +35,11 @@ test('with no_cgroups, the node reports that outbound rules miss its tasks', asy
   const gap = async (noCgroups: boolean): Promise<string | undefined> => {
     const driver = new RawExecDriver({ enabled: true, noCgroups }, {} as DriverDependencies);
     const { attributes } = await Object.assign(driver, { prepare: async () => {} }).fingerprint();
-    const Attributes = { ...attributes, ...featureAttribute('egressRules'), ...featureAttribute('hostEgressRules') };
+    const Attributes = {
+      ...attributes,
+      ...featureAttribute('egressRules'),
+      ...featureAttribute('hostEgressRules'),
+    };
     return missingEgressSupport(mockNode({ Attributes }), group);
   };
   assert.deepEqual([await gap(false), await gap(true)], [undefined, 'raw_exec without no_cgroups']);

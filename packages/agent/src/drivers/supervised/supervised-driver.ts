@@ -160,9 +160,10 @@ export abstract class SupervisedDriver implements TaskDriver {
       health: 'healthy',
       description: 'Healthy',
       attributes: {
-[`driver.${this.name}`]: '1',
-...(this.#options.noCgroups && { [`driver.${this.name}.no_cgroups`]: 'true' }),
-...found },
+        [`driver.${this.name}`]: '1',
+        ...(this.#options.noCgroups && { [`driver.${this.name}.no_cgroups`]: 'true' }),
+        ...found,
+      },
     };
   }
 

@@ -28,9 +28,12 @@ const { sets, chains } = planEgressTable({
 });
 
 test("a published port is open on each of the node's addresses if it leads to the same namespace", () => {
-  const [, map = ''] = /ct status dnat ct mark vmap @(\S+)/.exec(chains.get('translated_local')?.rules.join('\n') ?? '') ?? [];
+  const [, map = ''] =
+    /ct status dnat ct mark vmap @(\S+)/.exec(chains.get('translated_local')?.rules.join('\n') ?? '') ?? [];
   const rules = chains.get(sets.get(map)?.elements[0]?.split('goto ')[1] ?? '')?.rules ?? [];
-  const accepted = rules.flatMap((rule) => sets.get(/daddr @(\S+) accept/.exec(rule)?.[1] ?? '')?.elements ?? []);
+  const accepted = rules.flatMap(
+    (rule) => sets.get(/daddr @(\S+) accept/.exec(rule)?.[1] ?? '')?.elements ?? [],
+  );
   assert.deepEqual(accepted, ['10.200.0.2']);
   assert.match(rules.at(-1) ?? '', /^goto deny_/);
 });

@@ -194,7 +194,9 @@ function addSender(parts: Parts, sender: RuledSender, neighbors: readonly Sender
   parts.chains.set(`from_${id}`, { rules: [`ct mark ${mark} ct mark set 0`, judge, ask, deny] });
   const listeners = cgroups.length > 0 ? [`jump ${addListeners(parts, sender.namespace, cgroups)}`] : [];
   parts.chains.set(`to_${id}`, { rules: [...listeners, deny] });
-  const backends = sourcesOf(neighbors).flatMap(({ addresses }) => (addresses ?? []).map((each) => [each] as const));
+  const backends = sourcesOf(neighbors).flatMap(({ addresses }) =>
+    (addresses ?? []).map((each) => [each] as const),
+  );
   const published = acceptAll(parts, `backends_${digest(sender.namespace)}`, backends, { hasPorts: false });
   parts.chains.set(`via_${id}`, { rules: [...published, deny] });
 }
@@ -234,7 +236,9 @@ export function planEgressTable(input: TableInput): NftTable {
   for (const sender of input.ruled) addSender(parts, sender, byNamespace.get(sender.namespace) ?? []);
   addSources(parts, input);
   for (const chain of ['to', 'via']) {
-    const elements = input.ruled.map((sender) => `${markOf(sender)} : goto ${chain}_${digest(sender.allocId)}`);
+    const elements = input.ruled.map(
+      (sender) => `${markOf(sender)} : goto ${chain}_${digest(sender.allocId)}`,
+    );
     parts.sets.set(`marks_${chain}`, { type: 'mark : verdict', elements });
   }
   // A published port is translated, and so never reaches the input chain.

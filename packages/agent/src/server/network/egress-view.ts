@@ -94,7 +94,9 @@ function policyOf(state: StateReader, Namespace: string, onNode: readonly AllocO
     (alloc) => alloc.Namespace === Namespace && egressFor(Egress, subjectOf(alloc), true),
   );
   if (!ruled) return { Namespace, Egress, OwnPorts: null, StaticPorts: null };
-  const { everywhere, local, statics } = sharedPorts(state, Namespace, () => portsOfNamespace(state, Namespace));
+  const { everywhere, local, statics } = sharedPorts(state, Namespace, () =>
+    portsOfNamespace(state, Namespace),
+  );
   const onLoopback = local.get(ruled.NodeID);
   const OwnPorts = onLoopback ? [...everywhere, ...onLoopback] : everywhere;
   const published = onNode
@@ -118,7 +120,10 @@ function ingressesOf(state: StateReader): EgressView['Ingresses'] {
   });
 }
 
-function machinesOf(state: StateReader, { hosts }: ServerFacts): Pick<EgressView, 'NodeAddresses' | 'Ingresses'> {
+function machinesOf(
+  state: StateReader,
+  { hosts }: ServerFacts,
+): Pick<EgressView, 'NodeAddresses' | 'Ingresses'> {
   const publics = [...state.nodes()].flatMap(publicAddressesOf);
   const addresses = new Set([...nodeAddresses(state).Addresses, ...publics, ...hosts.filter(isPlainAddress)]);
   return { NodeAddresses: [...addresses].sort(), Ingresses: ingressesOf(state) };
@@ -154,5 +159,10 @@ export function digestOfView(view: EgressView): string {
     return digest;
   };
   const Policies = view.Policies?.map((policy) => ({ ...policy, OwnPorts: once(policy.OwnPorts) }));
-  return digestOf({ ...view, Policies, NodeAddresses: once(view.NodeAddresses), Ingresses: once(view.Ingresses) });
+  return digestOf({
+    ...view,
+    Policies,
+    NodeAddresses: once(view.NodeAddresses),
+    Ingresses: once(view.Ingresses),
+  });
 }

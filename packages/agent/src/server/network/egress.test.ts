@@ -151,8 +151,14 @@ test("a node's public addresses are not the internet, and the ingress is open th
       tx.put('ingressHosts', { Name, Namespace: 'blue', JobID: 'db', CreateIndex: 1, ModifyIndex: 1 });
   });
   const { NodeAddresses, Ingresses } = egressView(state.snapshot, 'n1', noServers);
-  assert.deepEqual(NodeAddresses?.filter((each) => /^(203|0)\./.test(each)), ['203.0.113.7']);
-  assert.deepEqual(Ingresses?.flatMap(({ Address, Port }) => (Address === '203.0.113.7' ? Port : [])), [80, 443, 5432]);
+  assert.deepEqual(
+    NodeAddresses?.filter((each) => /^(203|0)\./.test(each)),
+    ['203.0.113.7'],
+  );
+  assert.deepEqual(
+    Ingresses?.flatMap(({ Address, Port }) => (Address === '203.0.113.7' ? Port : [])),
+    [80, 443, 5432],
+  );
 });
 
 test('the nodes share the large parts of their views', () => {

@@ -41,7 +41,15 @@ const hasIpv6 = ({ driver, mode }: Caller): boolean =>
 const reaching =
   (...open: string[]) =>
   (caller: Caller): string[] =>
-    ['own-port', 'own-static', 'own-published', 'own-loopback', 'own-container', ...open].filter((name) => {
+    [
+      'own-port',
+      'own-static',
+      'own-published',
+      'own-loopback',
+      'own-published-loopback',
+      'own-container',
+      ...open,
+    ].filter((name) => {
       if (name.includes('loopback')) return isOnHost(caller);
       if (name === 'own-container') return caller.mode !== 'cluster';
       return !name.endsWith('6') || hasIpv6(caller);
@@ -77,6 +85,12 @@ async function startCluster(t: TestContext) {
         `${page} ${httpd('80')} exec busybox sleep 1d`,
         `port "web" {\nstatic = ${port + 2}\nto = 80\n}`,
       ),
+      scriptGroup(
+        'bridged',
+        { driver: 'exec', mode: 'bridge' },
+        `${page} ${httpd('8000')} exec busybox sleep 1d`,
+        `port "web" {\nstatic = ${port + 3}\nto = 8000\n}`,
+      ),
     ]);
     const targets: Record<string, string> = {};
     await holds(`${name} runs`, async () => {
@@ -97,6 +111,7 @@ async function startCluster(t: TestContext) {
       static: `10.77.0.1:${port}`,
       loopback: `127.0.0.1:${port + 1}`,
       published: `10.77.0.1:${port + 2}`,
+      'published-loopback': `127.0.0.1:${port + 3}`,
     };
     for (const [kind, target] of Object.entries(fixed)) targets[`${name}-${kind}`] = target;
     return targets;
@@ -187,7 +202,7 @@ test('a task reaches only what its namespace is allowed to', { skip, timeout: 90
   await t.test('private and nodes open neither metadata nor the containers of others', async () => {
     await egress('-allow=private', '-allow=nodes');
     const open = ['private', 'private-other', 'private6', 'node', 'node6', 'loopback', 'loopback6'];
-    const others = ['other-static', 'other-published', 'other-loopback'];
+    const others = ['other-static', 'other-published', 'other-loopback', 'other-published-loopback'];
     await expectReached(node, callers, (caller) =>
       reaching(...internet, ...open, ...others, ...(caller.mode === 'cluster' ? [] : ['other-port']))(caller),
     );

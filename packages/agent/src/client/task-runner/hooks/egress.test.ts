@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { nullLogger } from '#base';
+import { Notifier, nullLogger } from '#base';
 import { mockNode, mockTask, mockTaskGroup, VirtualClock } from '#testing';
 import { EgressFeed } from '../../networks/egress-feed.ts';
 import { egressFingerprinter } from '../../networks/fingerprinters.ts';
@@ -19,7 +19,7 @@ test('a task that starts without nftables gets its rules once that is installed'
     check: async () => {},
   };
   const registered = async (): Promise<void> => assert.fail(`registration ${++asked} does not happen`);
-  const changes = { count: 0 };
+  const changes = { count: 0, changed: new Notifier() };
   const outbound = new EgressFeed('global', { egress, clock, log: nullLogger, registered, changes } as never);
   t.after(() => outbound.stop());
   const task = mockTask({ Name: 't', Driver: 'exec' });

@@ -173,7 +173,11 @@ export function unnamedLosses(state: StateReader, change: ProposedChange, cascad
   if (!needsConsent(impact, change)) return [];
   if (change.Spec === '')
     return [...(impact.Weakened ?? []), ...(impact.Removed ?? []).map((line) => `it also deletes ${line}`)];
-  return [...(impact.Weakened ?? []), ...(impact.CutOff ?? []), ...(impact.Kept ?? []).map((line) => `it inherits ${line}`)];
+  return [
+    ...(impact.Weakened ?? []),
+    ...(impact.CutOff ?? []),
+    ...(impact.Kept ?? []).map((line) => `it inherits ${line}`),
+  ];
 }
 
 /** Computes what a deletion or a write would remove, leave behind or weaken. */

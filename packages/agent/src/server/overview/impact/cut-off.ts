@@ -1,7 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
 // Previews which connections running jobs lose by a namespace's new outbound rules. Pure.
 
-import { type ChangeImpact, decode, egressOf, formatEgressGrant, type Job, Namespace, type NamespaceEgress, type ProposedChange } from '@serai/api';
+import {
+  type ChangeImpact,
+  decode,
+  egressOf,
+  formatEgressGrant,
+  type Job,
+  Namespace,
+  type NamespaceEgress,
+  type ProposedChange,
+} from '@serai/api';
 import { obeysEgress } from '#model';
 import type { StateReader } from '#state';
 
@@ -23,7 +32,10 @@ const destinations = ({ Internet, Allow }: NamespaceEgress): string[] => [
 ];
 
 function lineOf(what: string, jobs: readonly Job[]): string[] {
-  const names = jobs.slice(0, namedJobs).map(({ ID }) => ID).join(', ');
+  const names = jobs
+    .slice(0, namedJobs)
+    .map(({ ID }) => ID)
+    .join(', ');
   const more = jobs.length > namedJobs ? ` and ${jobs.length - namedJobs} more` : '';
   return jobs.length > 0 ? [`these jobs ${what}: ${names}${more}`] : [];
 }

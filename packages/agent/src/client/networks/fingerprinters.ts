@@ -92,6 +92,7 @@ export function egressFingerprinter(outbound: EgressFeed): Fingerprinter {
       const attributes = {
         ...(publics.length > 0 && { [publicAddressesAttribute]: publics.join() }),
         ...(rules && featureAttribute('egressRules')),
+        ...(rules && (await outbound.egress.attributes())),
         ...(cgroups && featureAttribute('hostEgressRules')),
         ...conditionAttributes(outbound.egress.conditions()),
       };

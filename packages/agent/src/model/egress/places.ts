@@ -13,6 +13,13 @@ export type EgressPlaces = Readonly<Record<EgressPlace, readonly string[]>>;
 /** The node attribute that lists the public addresses of a machine's interfaces, separated by commas. */
 export const publicAddressesAttribute = 'unique.network.public-addresses';
 
+/** The node attributes with what else only a node knows about its rules, each separated by commas. */
+export const localEgressAttributes = {
+  tasks: 'unique.serai.egress.task_networks',
+  resolvers: 'unique.serai.egress.resolvers',
+  localPorts: 'unique.serai.egress.local_ports',
+} as const;
+
 /** Returns the networks of each place, given the nodes' addresses and a node's networks for tasks. */
 export const placesOf = (nodes: readonly string[], tasks: readonly string[]): EgressPlaces => ({
   metadata: metadataAddresses,

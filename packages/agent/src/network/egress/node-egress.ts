@@ -23,6 +23,7 @@ import {
   type EgressRule,
   egressFor,
   egressRules,
+  localEgressAttributes,
   networkHas,
   obeysEgress,
   type PortSpan,
@@ -208,6 +209,16 @@ export class NodeEgress {
       if (!ruled || networkHas(clusterRange, target.address) || this.#isOwn(ruled, denial)) return false;
       return !allowsEgress(ruled.rules, target);
     });
+  }
+
+  /** Returns the node attributes with which the servers explain a verdict. */
+  async attributes(): Promise<Record<string, string>> {
+    const { resolvers, localPorts } = await this.#deps.openServices();
+    return {
+      [localEgressAttributes.tasks]: [...new Set(this.#deps.localNetworks().tasks)].join(),
+      [localEgressAttributes.resolvers]: resolvers.join(),
+      [localEgressAttributes.localPorts]: localPorts.join(),
+    };
   }
 
   /** What an operator has to fix. */

@@ -24,6 +24,7 @@ import {
 } from '#state';
 import { mockAlloc, mockJob, mockNode, mockTaskGroup, NetworkState, TestCluster } from '#testing';
 import { egressView } from './egress-view.ts';
+import { judgeOutside } from './explain-outside.ts';
 
 const source =
   'name = "red"\negress {\n internet = false\n allow {\n to = "10.0.0.5"\n ports = [5432, "80-81"]\n }\n}';
@@ -168,4 +169,25 @@ test('the nodes share the large parts of their views', () => {
   const [a, b] = ['n1', 'n2'].map((id) => egressView(snapshot, id, noServers));
   assert.equal(a?.NodeAddresses, b?.NodeAddresses);
   assert.equal(a?.Policies?.[0]?.OwnPorts, b?.Policies?.[0]?.OwnPorts);
+});
+
+test("an explanation knows the node's container networks, resolvers and catalog", () => {
+  const state = clusterWithRed();
+  const alloc = state.run('n1', 'red', 'app');
+  const confined = { ...alloc, Job: { ...must(alloc.Job, 'job'), ConfinedAs: 1 } };
+  const Attributes = {
+    ...featureAttribute('egressRules'),
+    'unique.serai.egress.task_networks': '172.17.0.0/16',
+    'unique.serai.egress.resolvers': '10.9.0.2',
+    'unique.serai.egress.local_ports': '8500',
+  };
+  state.write((tx) => tx.put('nodes', { ...must(tx.node('n1'), 'node'), Attributes }));
+  const judge = (host: string, port: number) =>
+    judgeOutside(state.snapshot, confined, { host, port, servers: noServers });
+  const own = '192.168.0.100';
+  assert.deepEqual(
+    [judge('10.9.0.2', 53), judge('10.9.0.2', 22), judge(own, 8500), judge(own, 22)].map(([is]) => is),
+    [true, false, true, false],
+  );
+  assert.match(judge('172.17.0.2', 80)[1], /container networks/);
 });

@@ -11,6 +11,7 @@ import {
   egressFor,
   egressRules,
   findTaskGroup,
+  localEgressAttributes,
   networkHas,
   placeOf,
   placesOf,
@@ -18,6 +19,7 @@ import {
 } from '#model';
 import type { StateReader } from '#state';
 import { egressView, type ServerFacts, subjectOf } from './egress-view.ts';
+import { addressesOf } from './node-addresses.ts';
 
 /** An address or name outside the cluster network's range. */
 export interface OutsideTarget {
@@ -73,6 +75,12 @@ function judgeAddress(
   if (policy.OwnPorts?.some((each) => isTarget(each) && each.Protocol === (isUdp ? 'udp' : 'tcp')))
     return [true, `${name} belongs to an allocation of namespace "${Namespace}"`];
   if (!isUdp && view.Ingresses?.some(isTarget)) return [true, `${name} is the ingress`];
+  const reported = (key: keyof typeof localEgressAttributes): string[] =>
+    node?.Attributes?.[localEgressAttributes[key]]?.split(',') ?? [];
+  const isLocal = networkHas('127.0.0.0/8', address) || (node && addressesOf(node).includes(address));
+  if (port === 53 && (isLocal || reported('resolvers').includes(address))) return [true, `${name} is DNS`];
+  if (isLocal && reported('localPorts').includes(String(port)))
+    return [true, `${name} is its node's catalog or ingress`];
 
   const { MinDynamicPort: first = 0, MaxDynamicPort: last = 0 } = node?.NodeResources ?? {};
   const rules = egressRules(egress, {
@@ -80,7 +88,11 @@ function judgeAddress(
     isCluster: subject.isCluster,
     ...(subject.isCluster && { dynamic: { range: [first, last], except: policy.StaticPorts ?? [] } }),
   });
-  const target = { address, port, place: placeOf(placesOf(view.NodeAddresses ?? [], []), address) };
+  const target = {
+    address,
+    port,
+    place: placeOf(placesOf(view.NodeAddresses ?? [], reported('tasks')), address),
+  };
   const what = `${address} is ${describePlace(target.place)}, and the outbound rules of namespace "${Namespace}"`;
   return allowsEgress(rules, target)
     ? [true, `${what} allow ${name}`]

@@ -16,6 +16,7 @@ test('a task that starts without nftables gets its rules once that is installed'
     support: async () => support,
     setSource: async (...args: unknown[]) => sources.push(args),
     conditions: () => [],
+    attributes: async () => ({}),
     check: async () => {},
   };
   const registered = async (): Promise<void> => assert.fail(`registration ${++asked} does not happen`);

@@ -5,7 +5,7 @@
 export { Agent } from './agent.ts';
 export type { RestartReason } from './build/build-agent.ts';
 export { agentOptions } from './from-config.ts';
-export { deleteLeftData, listLeftData } from './left-data.ts';
+export { deleteLeftData, listLeftData, recordedPlaces, recordPlaces } from './left-data.ts';
 export * from './options.ts';
 export type { PendingChanges } from './pending-config.ts';
 export {

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 // The data that "serai reset" leaves on a machine, and its deletion.
 
-import { existsSync, readdirSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { rm, rmdir } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { storeDirectories } from '#backup';
-import { SafeDir } from '#base';
+import { SafeDir, writeFileAtomic } from '#base';
 import { readDynamicVolumes } from '#volumes';
 import { auditDirectory } from './audit-trail.ts';
 
@@ -16,6 +16,8 @@ interface DataPlaces {
   readonly volumesDir: string;
   /** The paths of the host volumes in its configuration. */
   readonly staticVolumes: readonly string[];
+  /** The directory in which its machine's CLI saves snapshots. */
+  readonly snapshotsDir?: string;
 }
 
 /** A file or directory that stays. */
@@ -28,8 +30,21 @@ interface LeftData {
 
 const volumeRecord = (dataDir: string): string => join(dataDir, 'client', 'host-volumes.json');
 
+const placesRecord = (dataDir: string): string => join(dataDir, 'left-data.json');
+
+/** Records the places for a later deletion, when the configuration that names them is gone. */
+export const recordPlaces = (places: DataPlaces): Promise<void> =>
+  writeFileAtomic(placesRecord(places.dataDir), JSON.stringify(places));
+
+/** Returns the places that an earlier reset has recorded. */
+export function recordedPlaces(dataDir: string): DataPlaces | undefined {
+  const path = placesRecord(dataDir);
+  return existsSync(path) ? { ...JSON.parse(readFileSync(path, 'utf8')), dataDir } : undefined;
+}
+
 /** Lists the data that outlasts a reset. */
-export async function listLeftData({ dataDir, volumesDir, staticVolumes }: DataPlaces): Promise<LeftData[]> {
+export async function listLeftData(places: DataPlaces): Promise<LeftData[]> {
+  const { dataDir, volumesDir, staticVolumes, snapshotsDir } = places;
   const volumes = (await readDynamicVolumes(volumeRecord(dataDir))).map(({ order, made: { path } }) => ({
     what: `host volume ${order.VolumeNamespace}/${order.Name}`,
     path,
@@ -42,6 +57,7 @@ export async function listLeftData({ dataDir, volumesDir, staticVolumes }: DataP
     { what: 'audit log', path: auditDirectory(dataDir) },
     { what: 'logs', path: join(dataDir, 'log') },
     { what: 'settings', path: join(dataDir, 'serai.hcl.d') },
+    ...(snapshotsDir ? [{ what: "snapshots of the cluster's state", path: snapshotsDir }] : []),
   ].filter(({ path }) => existsSync(path) && readdirSync(path).length > 0);
 
   return [
@@ -58,7 +74,7 @@ export async function deleteLeftData(places: DataPlaces): Promise<void> {
     await new SafeDir(dirname(path)).remove(basename(path), { recursive: true });
 
   const { dataDir } = places;
-  await rm(join(dataDir, 'serai.hcl.old'), { force: true });
+  for (const path of [join(dataDir, 'serai.hcl.old'), placesRecord(dataDir)]) await rm(path, { force: true });
   if (left.every(({ isOwn, path }) => isOwn || places.staticVolumes.includes(path))) {
     await rm(volumeRecord(dataDir), { force: true });
     await rmdir(dirname(volumeRecord(dataDir))).catch(() => {});

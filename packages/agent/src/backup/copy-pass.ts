@@ -28,7 +28,7 @@ const ownEntry = `%i ${entry}`;
  * together, or tar would not link them.
  */
 const selectChanges = `sorted old
-comm -z -23 old before >moved
+only_in old before >moved
 cut -z -d ' ' -f 1 moved changed >inodes
 sorted inodes
 join -z -t ' ' old inodes >>changed
@@ -38,14 +38,18 @@ cut -z -d ' ' -f 3- changed >send
 cat directories >>send`;
 
 const deleteOthers = `sorted keep
-comm -z -13 held keep >lacking
-comm -z -23 held keep >others
+only_in keep held >lacking
+only_in held keep >others
 cut -z -d ' ' -f 2- others >delete
 (cd ${volumeName} && xargs -0 -r rm -f --) <delete
 find ${volumeName} -mindepth 1 -type d -empty -delete`;
 
+/** `comm` is avoided, because some versions of uutils alter the names that aren't UTF-8. */
+const helpers = `sorted() { sort -z -u -S 64M -T . -o "$1" "$1"; }
+only_in() { join -z -t '' -v 1 "$1" "$2"; }`;
+
 async function runScript(run: VolumeRun, access: 'read' | 'write', script: string): Promise<void> {
-  const argv = ['sh', '-ec', `sorted() { sort -z -u -S 64M -T . -o "$1" "$1"; }\n${script}`];
+  const argv = ['sh', '-ec', `${helpers}\n${script}`];
   await requireSuccess({ ...onVolume(run, access, argv), isScript: true }, run.clock);
 }
 

@@ -19,7 +19,7 @@ interface Call<Specs> extends CommandContext {
   readonly argument: string;
 }
 
-interface Verb<Specs> extends Pick<Command, 'usage' | 'help'> {
+interface Verb<Specs> extends Pick<Command, 'usage' | 'help' | 'flagsAnywhere'> {
   readonly flags?: Specs;
   /** Describes the command's one argument in errors, such as "the name of the policy". Omit it if there is none. */
   readonly argument?: string;
@@ -54,6 +54,7 @@ function define(
     help: verb.help,
     flags: { ...flags, ...verb.flags },
     usesApi: true,
+    ...(verb.flagsAnywhere && { flagsAnywhere: true }),
     run: async (context, flags, args) => {
       exactArgs(args, verb.argument === undefined ? 0 : 1, verb.argument ?? '');
       await run({ ...context, api: connect(context, flags), flags, argument: args[0] ?? '' });

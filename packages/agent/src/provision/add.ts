@@ -14,6 +14,7 @@ import { install, installDocker, upload } from './install.ts';
 import { withPackages } from './packages.ts';
 import { applySettings, changeableSettings, differingSettings } from './settings.ts';
 import type { RemoteHost } from './ssh.ts';
+import { awaitNext } from './upgrade.ts';
 import { joinVersionProblems } from './versions.ts';
 
 /** Time in milliseconds for a cluster to respond while one of its servers restarts. */
@@ -262,6 +263,21 @@ function patiently<T>(session: Session, request: () => Promise<T>): Promise<T> {
   return retry(session, { everyMs: 2_000, forMs: clusterTimeoutMs, when }, request);
 }
 
+/** Restarts a member's agent once the cluster can spare it, and holds the lock until it is healthy again. */
+function restartSafely<T>(
+  session: Session,
+  cluster: Cluster,
+  machine: Machine,
+  restart: () => Promise<T>,
+): Promise<T> {
+  return cluster.whileLocked(async () => {
+    await awaitNext(session, cluster, [machine]);
+    const result = await restart();
+    await untilHealthy(session, cluster, machine, { stableMs: 0 });
+    return result;
+  });
+}
+
 async function carryOut(
   session: Session,
   cluster: Cluster,
@@ -279,14 +295,16 @@ async function carryOut(
     session.report(`restarting with ${changes.join(' ')}`, host);
     if (changes.includes('-ingress=true') && facts.agent?.nodeId)
       await cluster.admitIngress(facts.agent.nodeId);
-    await cluster.whileLocked(() =>
-      applySettings(session, cluster, step, changeableSettings(facts, request.flags)),
+    await restartSafely(session, cluster, step, () =>
+      applySettings(step, changeableSettings(facts, request.flags)),
     );
   }
 
   if (action === 'readdress') {
     session.report(`changing its address to ${address}`, host);
-    output = await runDetached(host, upCommand(step, `-advertise=${address}`));
+    output = await restartSafely(session, cluster, step, () =>
+      runDetached(host, upCommand(step, `-advertise=${address}`)),
+    );
   } else if (action === 'create') {
     session.report('creating the cluster', host);
     output = await runDetached(host, commandLine('up', `-region=${request.region}`, ...flags));

@@ -30,6 +30,8 @@ export interface Cluster {
   allMembers(): Promise<Members>;
   /** Runs work that restarts an agent, while no other command or operation does. */
   whileLocked<T>(work: () => Promise<T>): Promise<T>;
+  /** The version that each server of the region has announced last, even if it has failed since. */
+  serverVersions(): Promise<string[]>;
   /** Lets a client serve the ingress. */
   admitIngress(nodeId: string): Promise<void>;
   /** Resolves if the node's agent responds through the servers. */

@@ -9,3 +9,4 @@ export { forEachMachine, inspect } from './inspect.ts';
 export { isSameMachine, resetMachine } from './remove.ts';
 export { SshHost } from './ssh.ts';
 export { planUpgrade, upgradeMachines } from './upgrade.ts';
+export { releaseOf } from './versions.ts';

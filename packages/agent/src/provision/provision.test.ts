@@ -12,7 +12,7 @@ import { installProblems, parseFacts } from './facts.ts';
 import { isSameMachine } from './remove.ts';
 import { SshHost } from './ssh.ts';
 import { awaitNext, baselineOf, cutOffProblems, inSafeOrder, quorumProblems, regression } from './upgrade.ts';
-import { joinVersionProblems, versionProblems } from './versions.ts';
+import { canServerGoBack, joinVersionProblems, versionProblems } from './versions.ts';
 
 function machine(name: string, facts: Record<string, string> = {}, address?: string): Machine {
   const all = { hostname: name, arch: 'amd64', systemd: '/run/systemd/system', free: '9000000', ...facts };
@@ -289,4 +289,10 @@ test("no output of a host breaks its parser, or passes for the running agent's s
     }),
   );
   assert.equal(machine('m', { ...running, pid: '8' }).facts.agent?.runningVersion, '');
+});
+
+test('a server goes back only while one of the servers has not announced the next release', () => {
+  assert.ok(canServerGoBack('0.6.0', ['0.7.0', '0.7.0', '0.6.0']));
+  assert.ok(canServerGoBack('0.7.0', ['0.7.1', '0.7.1', '0.7.1']));
+  assert.ok(!canServerGoBack('0.6.0', ['0.7.0', '0.7.0', '0.7.0']));
 });

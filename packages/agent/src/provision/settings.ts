@@ -2,10 +2,9 @@
 // Gives a member the settings that the flags of `serai machine add` name, by editing its serai.hcl.
 
 import { shellQuote } from '#base';
-import type { Cluster, Machine, Session } from './dependencies.ts';
+import type { Machine } from './dependencies.ts';
 import { runDetached } from './detached.ts';
 import type { HostFacts } from './facts.ts';
-import { awaitNext } from './upgrade.ts';
 
 /** Values by the names of their flags. */
 type Settings = Readonly<Record<string, string>>;
@@ -62,16 +61,9 @@ export function withSettings(original: string, settings: Settings): string {
   return text;
 }
 
-/** Changes a member's settings and restarts its agent, once the cluster can spare it. An invalid file is not kept. */
-export async function applySettings(
-  session: Session,
-  cluster: Cluster,
-  machine: Machine,
-  settings: Settings,
-): Promise<void> {
-  const { host, facts } = machine;
+/** Changes a member's settings and restarts its agent. An invalid file is not kept. */
+export async function applySettings({ host, facts }: Machine, settings: Settings): Promise<void> {
   const file = shellQuote(`${facts.agent?.dataDir}/serai.hcl`);
-  await awaitNext(session, cluster, [machine]);
   const text = withSettings(await host.run(`cat ${file}`), settings);
   await runDetached(
     host,

@@ -23,7 +23,7 @@ import {
   upload,
 } from './install.ts';
 import { type Installation, withPackages } from './packages.ts';
-import { skipsRelease, versionProblems } from './versions.ts';
+import { canServerGoBack, skipsRelease, versionProblems } from './versions.ts';
 
 /** Time in milliseconds for which an upgraded machine must stay healthy. The leader's report lags by a few seconds. */
 const stableMs = 10_000;
@@ -174,9 +174,7 @@ export async function upgradeMachines(
         about(next.host, AppError.from(error).message),
         '',
         stopText([...remaining]),
-        ...((await hasFailedToStart(session, next, error))
-          ? await goBack(session, cluster, next, before)
-          : await advice(next, before)),
+        ...(await afterFailure(session, cluster, next, before, error)),
       ];
       throw new AppError('unavailable', lines.join('\n'));
     });
@@ -246,6 +244,25 @@ function stopText(untouched: readonly Machine[]): string {
   return `The upgrade has stopped${names && ` before ${names}`}. Fix the cause and run this command again.`;
 }
 
+/** Goes back if the new agent doesn't start. Returns what came of that, or how to go back. */
+async function afterFailure(
+  session: Session,
+  cluster: Cluster,
+  installation: Installation,
+  before: Members,
+  error: unknown,
+): Promise<string[]> {
+  const { version } = baselineOf(installation, before);
+  const announced = await cluster.serverVersions().catch(() => []);
+  if (installation.facts.agent?.serverId && !canServerGoBack(version, announced))
+    return [
+      `All servers have started the new release, so the only way back to ${version} is the snapshot from before the upgrade. See "Downgrade" in the upgrade guide.`,
+    ];
+  return (await hasFailedToStart(session, installation, error))
+    ? await goBack(session, cluster, installation, before)
+    : await advice(installation, before);
+}
+
 const hasPreviousPackage = ({ host }: Machine): Promise<boolean> =>
   host.run(`test -e ${previousPackage}`).then(
     () => true,
@@ -290,7 +307,8 @@ async function advice(installation: Installation, before: Members): Promise<stri
   const { version } = baselineOf(installation, before);
   const file = isKept ? previousPackage : shellQuote(`./serai_${version}_${facts.arch}.deb`);
   return [
-    `To go back instead, ${isKept ? '' : 'copy the earlier package there and '}run this as root on ${host.name}, and then on any machine that was upgraded before it:`,
+    `To go back instead, ${isKept ? '' : 'copy the earlier package there and '}run this as root on ${host.name}:`,
     `  apt-get install -y --reinstall --allow-downgrades ${file}; systemctl restart serai`,
+    'For the machines that were upgraded before it, see "Downgrade" in the upgrade guide.',
   ];
 }

@@ -29,3 +29,10 @@ export function joinVersionProblems(version: string, running: Iterable<string>):
     `Serai ${version} does not work with ${distant.join(' and ')}, which the cluster runs: pass the cluster's release with -package, or upgrade the cluster first`,
   ];
 }
+
+/** Returns a version without its patch number. */
+export const releaseOf = (version: string): string => version.split('.', 2).join('.');
+
+/** Whether a server can go back to a version. Once all have announced a later release, the state may have its schema. */
+export const canServerGoBack = (version: string, announced: readonly string[]): boolean =>
+  announced.length === 0 || announced.some((each) => releaseOf(each) === releaseOf(version));

@@ -134,3 +134,20 @@ test('a reset lists all data that stays, and -delete-data deletes only what Sera
   assert.match(out, /Deleted host volume shop\/db.*Kept host volume shop\/odd/s);
   assert.deepEqual([...own, ...foreign].filter(has), foreign);
 });
+
+test('a reset keeps no settings that contain a token', async (t) => {
+  const { dataDir, serai, write, has } = await machine(t);
+  const settings = readFileSync(join(dataDir, 'serai.hcl'), 'utf8');
+  await write('serai.hcl', `${settings}\nacl {\n  replication_token = "secret"\n}\n`);
+  assert.equal((await serai('reset', '-yes')).code, 0);
+  assert.deepEqual(['serai.hcl', 'serai.hcl.old'].filter(has), []);
+});
+
+test('a later -delete-data finds the volumes where the old settings had them', async (t) => {
+  const { dataDir, serai, write, has } = await machine(t);
+  await write('serai.hcl.d/disk.hcl', `client {\n  host_volumes_dir = "${dataDir}/disk"\n}\n`);
+  await write('disk/kept/1/rows');
+  assert.equal((await serai('reset', '-yes')).code, 0);
+  assert.match((await serai('reset', '-yes', '-delete-data')).out, /Deleted old copies .*disk\/kept/);
+  assert.ok(!has('disk/kept'));
+});

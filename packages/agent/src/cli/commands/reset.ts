@@ -13,12 +13,13 @@ import {
   storedRole,
   whyServerMustStay,
 } from '#bootstrap';
+import { containsSecrets } from '#config';
 import { dataDirFlag } from '../agent/setup-flags.ts';
 import { disableService, ownAgentLayout, stopAgent } from '../agent/stop-agent.ts';
 import { type CommandContext, defineCommand } from '../command.ts';
 import { agentTransport } from '../connection/agent-transport.ts';
 import { deleteContext } from '../context/machine-context.ts';
-import { contextDirectory, readContextIfValid } from '../context/saved-context.ts';
+import { contextDirectory, readContextIfValid, snapshotsDirectory } from '../context/saved-context.ts';
 import { confirmUnnamedLoss, guardFlags } from '../guard.ts';
 
 /** The `serai reset` command. */
@@ -30,8 +31,8 @@ deletes its identity, keys and state. A server leaves the cluster first. If the 
 servers remove the machine by themselves; otherwise run "serai node remove" there.
 
 It lists the data that stays, such as host volumes and logs. After the next "serai join" or "serai up" with the same
-data directory, the dynamic host volumes are registered again. The old settings are kept in serai.hcl.old, for
-reference. "serai machine remove" moves the machine's work away first, and then runs this command there.
+data directory, the dynamic host volumes are registered again. The old settings are kept in serai.hcl.old, unless
+they contain a secret. "serai machine remove" moves the machine's work away first, and then runs this command there.
 
 The command asks first. Without a terminal, it needs -yes.`,
   usesApi: false,
@@ -53,9 +54,9 @@ The command asks first. Without a terminal, it needs -yes.`,
     const layout = ownAgentLayout(context, flags);
     if (!layout) return 1;
     const { dataDir } = layout;
-    const places = dataPlaces(context, layout);
     const deletesData = flags.bool('delete-data');
-    const { listLeftData, resetDataDirectory } = await import('#agent');
+    const { listLeftData, recordedPlaces, recordPlaces, resetDataDirectory } = await import('#agent');
+    const places = (!existsSync(layout.configFile) && recordedPlaces(dataDir)) || dataPlaces(context, layout);
     const doomed = deletesData ? (await listLeftData(places)).filter(({ isOwn }) => isOwn) : [];
     const dataLines = doomed.map(({ what, path }) => `  ${what}: ${path}`);
     if (!existsSync(layout.configFile) && storedRole(layout) === undefined) {
@@ -87,6 +88,7 @@ The command asks first. Without a terminal, it needs -yes.`,
         );
     }
     await disableService(context, layout);
+    await recordPlaces(places);
     await resetDataDirectory({ ...places, clock, log: nullLogger });
     const saved = readContextIfValid(context.env);
     if (saved?.dataDir === dataDir) await deleteContext(saved.directory);
@@ -148,20 +150,20 @@ function dataPlaces({ env }: CommandContext, layout: DataDirLayout): DataPlaces 
       `client.state_dir is outside the data directory, so nothing was changed. Run "serai down -stop-tasks", delete everything in ${stateDir} except host-volumes.json, and repeat this command without that setting`,
     );
   const { dataDir } = layout;
+  const saved = readContextIfValid(env);
   const allocDir = config?.client.allocDir || join(dataDir, 'alloc');
   return {
     dataDir,
     volumesDir: resolve(config?.client.hostVolumesDir || join(dirname(allocDir), 'host_volumes')),
     staticVolumes: Object.values(config?.client.hostVolume ?? {}).map(({ path }) => resolve(path)),
+    ...(saved?.dataDir === dataDir && { snapshotsDir: join(saved.directory, snapshotsDirectory) }),
   };
 }
 
-/** Keeps the generated configuration for reference, without the gossip key. */
+/** Keeps the generated configuration for reference, without the gossip key, unless another secret was added to it. */
 async function retireConfig({ configFile }: DataDirLayout): Promise<void> {
   if (!existsSync(configFile)) return;
-  await writeFileAtomic(
-    `${configFile}.old`,
-    readFileSync(configFile, 'utf8').replace(/^ *encrypt *=.*\n/gm, ''),
-  );
+  const text = readFileSync(configFile, 'utf8').replace(/^ *encrypt *=.*\n/gm, '');
+  if (!containsSecrets(text)) await writeFileAtomic(`${configFile}.old`, text);
   await rm(configFile);
 }

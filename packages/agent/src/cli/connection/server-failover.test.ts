@@ -202,3 +202,10 @@ test('a CLI learns the servers from the previous release too', async (t) => {
   await command()(get);
   assert.deepEqual(readKnownServers(directory).others, [second, third]);
 });
+
+test('a server whose machine has become a client, or part of another cluster, is passed over', async (t) => {
+  const { failures, command } = await cluster(t);
+  await command()(get);
+  failures.set(first, 'UNABLE_TO_VERIFY_LEAF_SIGNATURE').set(second, 'ERR_TLS_CERT_ALTNAME_INVALID');
+  assert.equal(await (await command()({ ...get, method: 'PUT' })).text(), third);
+});

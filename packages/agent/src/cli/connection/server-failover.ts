@@ -17,10 +17,11 @@ import {
 import type { SavedContext } from '../context/saved-context.ts';
 import { isLocalUrl, isLoopbackUrl } from './local-endpoint.ts';
 import { fetchServerAddresses, inOrderOfReach } from './server-addresses.ts';
+import { isUnknownAuthority } from './tls-error.ts';
 
 /** Error codes of a server that cannot be reached. */
 const unreached = new Set(['ECONNREFUSED', 'EHOSTUNREACH', 'ENETUNREACH', 'ETIMEDOUT']);
-/** The TLS error of a copied context whose loopback address leads to a client agent. Nothing was sent to it. */
+/** The TLS error of an address that leads to a client agent, as a copied context's loopback address may. Nothing was sent. */
 const wrongAgent = new Set(['ERR_TLS_CERT_ALTNAME_INVALID']);
 
 type SavedServer = Pick<SavedContext, 'address' | 'directory'> & { readonly dataDir?: string };
@@ -97,7 +98,9 @@ export function withServerFailover(
         return response;
       } catch (error) {
         const isOtherAgent = tried === saved.address && isLoopbackUrl(tried) && wrongAgent.has(codeOf(error));
-        if (!isOtherAgent && !canResend(request, error)) throw error;
+        // The machine of a removed server may belong to another cluster by now.
+        const isStranger = isUnknownAuthority(codeOf(error)) || wrongAgent.has(codeOf(error));
+        if (!isStranger && !canResend(request, error)) throw error;
         const [failed, next] = addresses;
         // A concurrent request has failed over already.
         if (failed !== tried) continue;
@@ -106,7 +109,8 @@ export function withServerFailover(
           throw error;
         }
         addresses = addresses.slice(1);
-        if (!isOtherAgent && !haveAllFailed) ui.warn(`==> ${failed} is unreachable: trying ${next}`);
+        const reason = isStranger ? 'is not known as a server of this cluster' : 'is unreachable';
+        if (!isOtherAgent && !haveAllFailed) ui.warn(`==> ${failed} ${reason}: trying ${next}`);
         if (!isLocalUrl(saved.address)) refreshed = false;
         send = to(next);
       }

@@ -29,6 +29,9 @@ const reasons: Readonly<Record<string, string>> = {
     'the agent reports that the client certificate has expired: create a new one',
 };
 
+/** Whether an error code says that none of the trusted CAs has signed the agent's certificate. */
+export const isUnknownAuthority = (code: string): boolean => reasons[code]?.endsWith(setCa) ?? false;
+
 /**
  * Explains a TLS error and its fix. Returns undefined for other errors. `caFile` is the CA in use, for the
  * suggested `tls cert create` command.

@@ -10,6 +10,9 @@ import { AppError, localPlatform, makeDurableDirectory, Secret, writeFileAtomic 
 /** Maximum size in bytes of context.json, which normally has a few hundred. A larger file is reported as damaged. */
 const maxContextBytes = 16_384;
 const contextFile = 'context.json';
+/** The subdirectory of a context in which `serai machine upgrade` saves snapshots. */
+export const snapshotsDirectory = 'snapshots';
+
 /** The names of the files that hold the CLI's saved address and credentials. Saving a CLI context overwrites them. */
 export const contextFiles = {
   ca: 'ca.pem',

@@ -21,6 +21,13 @@ import { SecretAccess } from './secret-access.ts';
 /** Maximum number of secrets of one kind that an off-boarding names. It counts the rest. */
 const maxNamedSecrets = 1_000;
 
+/** What an administrator could get besides the secrets of jobs. */
+const managementSecrets = [
+  'the gossip key: run "serai operator gossip keyring rotate"',
+  "the servers' machine tokens, if they could log in there: remove their SSH keys, and delete those tokens",
+  'the snapshots that they saved, with the jobs and policies of that time',
+];
+
 /** The services that off-boarding a person needs. */
 export type OffBoardingContext = Pick<AclContext, 'authorizer' | 'store'>;
 
@@ -117,6 +124,7 @@ export function exposureOfPerson(
     !hadFullAccess && record?.IsComplete !== false && !(hasTrace && publishesUnrecordedKey(state));
   const everything = [{ allows: () => true }];
   const hadAll = !isKnown || Access.includes('management');
+  const wasManager = Access.includes('management') || live.some((acl) => acl.allows({ on: 'management' }));
   const access = new SecretAccess(state);
   const former = Policies.map((policy) => aclOfPolicy(state, policy));
   const hadNode = former.some((acl) => access.nodeControlOf(acl));
@@ -141,9 +149,10 @@ export function exposureOfPerson(
   return {
     namespaces: [...new Set([...earlier, ...current])].sort(),
     isCurrent: current.length > 0,
-    secrets:
-      (isKnown && !hasTrace && last?.Secrets) ||
-      secretsOf(state, access, { acls, namespaces: new Set([...open, ...earlier]) }),
+    secrets: (isKnown && !hasTrace && last?.Secrets) || [
+      ...secretsOf(state, access, { acls, namespaces: new Set([...open, ...earlier]) }),
+      ...(hadFullAccess || wasManager ? managementSecrets : []),
+    ],
     hasFormerTokens,
     missingHistory:
       hadFullAccess || (!hasTrace && last?.Secrets) ? '' : historyGap(state, name, { isKnown, hadAll }),

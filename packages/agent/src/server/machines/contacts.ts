@@ -9,6 +9,7 @@ import {
   type MachineContact,
 } from '@serai/api';
 import { AppError, isSshDestination } from '#base';
+import { isPrivate } from '#config';
 import { updateMachineContact } from '#state';
 import { serverEntries } from '../cluster/server-list.ts';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
@@ -55,8 +56,7 @@ export function contactEndpoints(context: MachineContext): readonly Endpoint[] {
           const id = contactId(machine);
           const contact = given.get(id);
           if (!contact) continue;
-          // A login through a jump host or a tunnel shows no address.
-          const OperatorHost = contact.OperatorHost || (tx.get('machineContacts', id)?.OperatorHost ?? '');
+          const OperatorHost = widerHost(contact.OperatorHost, tx.get('machineContacts', id)?.OperatorHost);
           const { name: Name, nodeId: NodeID = '', serverId: ServerID = '' } = machine;
           updateMachineContact(tx, id, {
             Name,
@@ -70,6 +70,11 @@ export function contactEndpoints(context: MachineContext): readonly Endpoint[] {
       return { Index: index };
     }),
   ];
+}
+
+/** A login through a jump host shows no address, and one from a private network shows one that others may not reach. */
+function widerHost(seen: string, stored = ''): string {
+  return seen === '' || (isPrivate(seen) && stored !== '' && !isPrivate(stored)) ? stored : seen;
 }
 
 function validated(contact: MachineContact): MachineContact {

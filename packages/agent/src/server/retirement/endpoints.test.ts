@@ -31,6 +31,10 @@ test('a plan follows a machine from running to removed, and names the volumes th
   assert.partialDeepStrictEqual(await plan(node.node.Name), { ...expected, State: 'removed' });
   assert.deepEqual((await cluster.call(api.Machine_Contacts, {})).Contacts ?? [], []);
 
+  const successor = await cluster.addNode({ Name: node.node.Name });
+  await assert.rejects(plan(node.node.Name), new RegExp(`IDs: ${successor.id}, ${node.id} \\(removed\\)`));
+  assert.equal((await plan(node.id)).State, 'removed');
+
   await assert.rejects(plan('typo'), /no machine matches/);
   await assert.rejects(plan(''), /no machine matches/);
   assert.match((await plan(serverId)).Obstacle, /it is the only server/);
@@ -42,7 +46,7 @@ test("only management tokens store and read SSH destinations, and any token read
   const { SecretID: operator } = JSON.parse(
     (await ask(root, 'PUT /v1/acl/token', { Type: 'client', Policies: ['ops'] })).text,
   );
-  const store = async (as: string, Destination: string, OperatorHost = '203.0.113.1') =>
+  const store = async (as: string, Destination: string, OperatorHost = '93.184.216.1') =>
     (await ask(as, 'PUT /v1/machines/contacts', { Contacts: [{ ID: serverId, Destination, OperatorHost }] }))
       .status;
 
@@ -50,6 +54,7 @@ test("only management tokens store and read SSH destinations, and any token read
   assert.equal(await store(root, '-oProxyCommand=x'), 400);
   assert.equal(await store(root, 'm1', 'example.com/x'), 400);
   assert.equal(await store(root, 'm1'), 200);
+  assert.equal(await store(root, 'm1', '10.0.0.1'), 200);
   assert.equal(await store(root, 'admin@m1', ''), 200);
 
   for (const path of ['contacts', 'removal?machine=m1'])
@@ -58,6 +63,6 @@ test("only management tokens store and read SSH destinations, and any token read
   assert.equal((await ask('', 'GET /v1/machines/server-addresses')).status, 403);
   assert.match(
     (await ask(operator, 'GET /v1/machines/server-addresses')).text,
-    /"OperatorHost":"203.0.113.1"/,
+    /"OperatorHost":"93.184.216.1"/,
   );
 });

@@ -59,31 +59,37 @@ function findMachine(
   input: string,
 ): { readonly machine: Machine; readonly isMember: boolean } {
   const state = context.store.snapshot();
+  const destinationOf = (machine: Machine): string | undefined =>
+    state.get('machineContacts', contactId(machine))?.Destination;
   const matching = (machines: readonly Machine[]): Machine[] => {
     const named = matchingMachines(machines, input, context.options.region);
     if (named.length > 0) return named;
-    return machines.filter(
-      (each) => input && state.get('machineContacts', contactId(each))?.Destination === input,
-    );
+    return machines.filter((each) => input && destinationOf(each) === input);
   };
   const quoted = JSON.stringify(input.slice(0, 100));
 
-  const members = matching(listMachines(context));
-  if (members.length > 1) {
-    const ids = members.slice(0, maxListedIds).map(machineId).join(', ');
-    throw new AppError('invalid', `${quoted} matches several machines; use one of their IDs: ${ids}`);
-  }
-  if (members[0]) return { machine: members[0], isMember: true };
-
-  const known = [...state.list('machineContacts').filter(({ Destination }) => Destination !== '')]
+  const all = listMachines(context);
+  const memberIds = new Set(all.map(contactId));
+  const members = matching(all);
+  const former = [...state.list('machineContacts').filter(({ Destination }) => Destination !== '')]
     .sort((a, b) => b.ModifyIndex - a.ModifyIndex)
     .map(({ Name, NodeID, ServerID }) => ({
       name: Name,
       nodeId: NodeID || undefined,
       serverId: ServerID || undefined,
     }));
-  const [removed] = matching(known);
-  if (removed) return { machine: removed, isMember: false };
+  const removed = matching(former).filter((each) => !memberIds.has(contactId(each)));
+
+  const [member] = members;
+  // A removal that is repeated must not retire the replacement, unless that has taken over the old machine's login.
+  const namesakes = removed.filter((each) => member && destinationOf(each) !== destinationOf(member));
+  if (members.length + namesakes.length > 1) {
+    const ids = [...members.map(machineId), ...namesakes.map((each) => `${machineId(each)} (removed)`)];
+    const listed = ids.slice(0, maxListedIds).join(', ');
+    throw new AppError('invalid', `${quoted} matches several machines; use one of their IDs: ${listed}`);
+  }
+  if (member) return { machine: member, isMember: true };
+  if (removed[0]) return { machine: removed[0], isMember: false };
   throw new AppError('not-found', `no machine matches ${quoted}: see "serai machine list"`);
 }
 

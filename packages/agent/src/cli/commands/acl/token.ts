@@ -108,6 +108,7 @@ async function deleteUser(
 /** The `serai acl token delete` command. */
 export const remove = changeCommand({
   usage: 'acl token delete [options] <accessor id>',
+  flagsAnywhere: true,
   help: `
 Deletes an ACL token. It stops working immediately, its streams and sessions are closed, and its open invitations and join
 tokens are withdrawn. The tokens that were created with it are listed, and remain unless you pass -cascade.

@@ -51,7 +51,13 @@ export function clusterOf(context: CommandContext, client: ApiClient): Cluster {
 
   const cluster: Cluster = {
     allMembers: () => allMembers(cluster, client),
-    whileLocked: (work) => whileLocked(context, client, work),
+    whileLocked: (work) => whileLocked(context, client, (ensureLocked) => ensureLocked().then(work)),
+    serverVersions: async () => {
+      const { Members, ServerRegion } = await inTime(client.value(routes.agent.members, {}));
+      return (Members ?? [])
+        .filter(({ Tags, Status }) => Tags?.['region'] === ServerRegion && Status !== 'left')
+        .map(({ Tags }) => Tags?.['serai'] ?? '');
+    },
     admitIngress: async (AdmitNode) => {
       await inTime(client.value(routes.ingress.configure, { body: { AdmitNode } }));
     },

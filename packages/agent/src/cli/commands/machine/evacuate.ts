@@ -5,7 +5,7 @@ import { type MachineRemovalPlan, routes } from '@serai/api';
 import { AppError } from '#base';
 import type { CommandContext } from '../../command.ts';
 import type { Api } from '../../connection/api.ts';
-import { DrainMonitor } from '../../monitor/drain-monitor.ts';
+import { DrainMonitor, failingGroups } from '../../monitor/drain-monitor.ts';
 import { drainWithVolumes, volumesToDrain } from '../backup/drain.ts';
 import { interrupted, soleRoles, stranded } from '../node/drain.ts';
 
@@ -26,9 +26,10 @@ export async function previewEvacuation(api: Api, nodeId: string): Promise<Evacu
   const moves = volumes.map(
     ({ Namespace, Name }) => `Volume ${Name} (${Namespace}) moves, and its jobs stop briefly.`,
   );
+  const waits = failingGroups(impact).map((line) => `The removal waits for ${line}.`);
   const following = volumes.flatMap(({ AllocIDs }) => AllocIDs ?? []);
   return {
-    notes: [...moves, ...interrupted(impact)],
+    notes: [...moves, ...interrupted(impact), ...waits],
     outages: [...soleRoles(impact), ...stranded(impact, following)],
   };
 }

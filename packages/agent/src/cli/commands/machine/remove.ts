@@ -173,6 +173,8 @@ async function remove(
   await refreshKnownServers(api.client);
 
   if (plan.State === 'running' && machine) {
+    // A drain can take hours, during which upgrades and reboots must remain possible.
+    if (plan.NodeID) await evacuate(context, api, plan);
     await whileLocked(context, api.client, (ensureLocked) => retire(removal, plan, machine, ensureLocked));
   } else {
     await deleteRecords(removal, plan);
@@ -189,15 +191,14 @@ async function remove(
   return deletesData ? incompleteExitCode : 0;
 }
 
-/** Moves a running machine's work away, and has it leave. */
+/** Has a drained machine leave. */
 async function retire(
   removal: Removal,
   plan: MachineRemovalPlan,
   machine: Machine,
   ensureLocked: () => Promise<void>,
 ): Promise<void> {
-  const { context, flags, api } = removal;
-  if (plan.NodeID) await evacuate(context, api, plan);
+  const { context, flags } = removal;
   await ensureLocked();
   const drained = await readPlan(removal, plan.ID);
   if (drained.Obstacle !== '') throw refusal(plan, `${drained.Obstacle}. It stays drained`);

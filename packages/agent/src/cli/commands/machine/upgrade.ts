@@ -4,8 +4,9 @@ import { join } from 'node:path';
 import { type ApiClient, routes } from '@serai/api';
 import { makeDurableDirectory, UsageError } from '#base';
 import { checkClusterComposeDefaults } from '#model';
-import { findBreaks, planUpgrade, upgradeMachines } from '#provision';
+import { findBreaks, planUpgrade, releaseOf, upgradeMachines } from '#provision';
 import { type CommandContext, defineCommand, incompleteExitCode } from '../../command.ts';
+import { snapshotsDirectory } from '../../context/saved-context.ts';
 import { formatTime } from '../../output/format.ts';
 import { clientFor, clusterOf, isConnected } from './cluster.ts';
 import { knownHosts, rememberMachines } from './contacts.ts';
@@ -100,9 +101,6 @@ Without arguments, it exits with 2 if it has left out a machine, such as one tha
   },
 });
 
-/** Returns a version without its patch number. */
-const releaseOf = (version: string): string => version.split('.', 2).join('.');
-
 async function reportBreaks({ ui }: CommandContext, client: ApiClient): Promise<void> {
   const breaks = await findBreaks(client);
   if (breaks.length > 0)
@@ -115,7 +113,7 @@ async function reportBreaks({ ui }: CommandContext, client: ApiClient): Promise<
 /** The snapshot contains secrets, so it goes into the context's private directory. */
 async function saveSnapshot(context: CommandContext, client: ApiClient, directory: string): Promise<void> {
   const time = formatTime(context.clock.nowMs()).replace(/[-:]/g, '');
-  const path = join(directory, 'snapshots', `before-upgrade-${time}.snap`);
+  const path = join(directory, snapshotsDirectory, `before-upgrade-${time}.snap`);
   await makeDurableDirectory(join(path, '..'), 0o700);
 
   const { saveSnapshotFile } = await import('#storage');

@@ -12,6 +12,8 @@ const attributes = {
   confinedRawExec: 'driver.raw_exec.confines',
   /** Runs `post_start` commands, several `pre_stop` commands, and those with settings of their own. */
   taskCommands: 'serai.task_commands',
+  /** Dumps and loads a database whose task has no `backup` block, with the recipe of its image. */
+  imageRecipes: 'serai.image_recipes',
   /** Keeps the Docker containers of Compose services when they stop. Podman's are not kept. */
   keptContainers: 'driver.docker.keeps_containers',
   /** Has Docker create the network namespaces of groups, so that their containers last only as long as an allocation. */

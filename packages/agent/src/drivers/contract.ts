@@ -318,6 +318,8 @@ export interface ExecSession {
 export interface NamedVolumes {
   /** Returns a volume's directory, or undefined if there is no such volume. @throws AppError if it is stored elsewhere */
   find(name: string): Promise<string | undefined>;
+  /** Returns a directory on the disk that gets new volumes, or undefined if that is unknown. */
+  root(): Promise<string | undefined>;
   /** Creates a volume and returns its directory. */
   create(name: string): Promise<string>;
   /** Whether any container that runs has it mounted, including those that are not tasks. */

@@ -23,6 +23,8 @@ const functions = `setting() {
 fail() { echo "$1" >&2; exit 1; }
 initializing() { echo "$1 does not listen on TCP yet" >&2; exit ${initializingExitCode}; }
 edit() { LC_ALL=C sed "$@" || kill $$; }
+options=" $* "
+has_option() { case $options in *" $1 "*) ;; *) return 1 ;; esac; }
 other_files() { find "$1" -path "$2" -prune -o -type f ! -name '.*_history' -print; }`;
 
 const recipes = new Map(Object.entries({ postgres, mariadb: mysql, mysql }));

@@ -146,7 +146,8 @@ export function backupPolicyOf(
   uses: readonly VolumeUse[],
 ): Pick<TaskBackup, 'Mode' | 'MaxPause' | 'Interval' | 'MayShrink' | 'SkipRehearsal'> {
   const blocks = uses.flatMap((use) => backupBlockOf(use) ?? []);
-  const Mode = backupModes.find((mode) => blocks.some((block) => block.Mode === mode)) ?? 'freeze';
+  const modes = blocks.map((block) => block.Mode || 'freeze');
+  const Mode = backupModes.find((mode) => modes.includes(mode)) ?? 'freeze';
   const pauses = blocks.map(({ MaxPause }) => MaxPause);
   const policy = {
     Mode,

@@ -56,13 +56,13 @@ const all: Readonly<Record<string, Database>> = {
     fill: `\\! mkdir $PGDATA/space\nCREATE TABLESPACE space LOCATION '/var/lib/postgresql/data/space';
       CREATE TABLE t TABLESPACE space AS SELECT 1;`,
     read: "TABLE t; SELECT tablespace FROM pg_tables WHERE tablename = 't';",
-    obstacle: /restore_command .* exited with code 3/,
+    obstacle: /dump_command .* exited with code 1/,
   },
   extension: {
     image: 'postgres',
     fill: 'CREATE EXTENSION cube; CREATE TABLE t AS SELECT 1; ALTER EXTENSION cube ADD TABLE t;',
     read: 'TABLE t;',
-    obstacle: /differs from its source in 1 fact/,
+    obstacle: /dump_command .* exited with code 1/,
   },
   tuned: {
     image: 'postgres',
@@ -186,8 +186,17 @@ test('the files from before the recipe still restore', async () => {
   assert.equal(await eventually('it is up', waitTimeoutMs, () => sql('path', 'TABLE t')), '1');
 });
 
+test('a later setting returns the volume to backups of its files, without a rehearsal', async () => {
+  sql('latin', "ALTER SYSTEM SET work_mem = '9MB';");
+  await machine.ok('backup run all--latin');
+  assert.equal(
+    (await sources()).find(({ Name }) => Name.endsWith('all--latin'))?.Backups?.[0]?.Mode,
+    'freeze',
+  );
+});
+
 test('a later loss is alerted, and the volume returns to backups of its files', async () => {
-  sql('objects', 'CREATE EXTENSION cube; CREATE TABLE own AS SELECT 1; ALTER EXTENSION cube ADD TABLE own;');
+  sql('objects', 'CREATE TABLE own (n int); ALTER EXTENSION plpgsql ADD TABLE own;');
   await machine.ok('backup run all--objects');
   assert.match(
     (await machine.serai('backup verify -rehearse all--objects')).stderr,

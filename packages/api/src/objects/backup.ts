@@ -252,6 +252,8 @@ export const JobSeed = struct('JobSeed', {
   FromJobID: str,
   /** Defaults to the request's namespace. */
   FromNamespace: str,
+  /** The names of the other job's volumes that may be copied without a recipe, and so with any passwords in them. */
+  AsIs: list(str),
 });
 export interface JobSeed extends Static<typeof JobSeed> {}
 

@@ -502,7 +502,7 @@ export const ScalingPolicy = struct('ScalingPolicy', {
 export interface ScalingPolicy extends Static<typeof ScalingPolicy> {}
 
 const backupFields = {
-  /** `freeze`, `stop`, `dump`, `live` or `off`. */
+  /** `freeze`, `stop`, `dump`, `live` or `off`. '' is the recipe of an official database image, or else `freeze`. */
   Mode: str,
   /** Limits the block to one `volume` block or Docker volume. */
   Volume: str,

@@ -36,7 +36,7 @@ type CommandKey = 'dump_command' | 'restore_command';
 const ofDump = { context: { command: 'dump_command', backupFault: 'dump-failed' } };
 
 /** A task that may have dump commands, or a rehearsal's copy of it. */
-export interface DumpTask extends Pick<VolumeTask, 'block'> {
+export interface DumpTask extends Pick<VolumeTask, 'block' | 'isImplied'> {
   readonly task: Pick<
     VolumeTask['task'],
     'name' | 'state' | 'isRunning' | 'exec' | 'addEvent' | 'saveOutput'
@@ -186,6 +186,15 @@ interface DumpLoad<Task = DumpTask> {
   /** Begins a step, and returns the function that reports its progress. */
   readonly step: (text: string) => ResticProgress;
   readonly sizeBytes: number;
+  /** Whether the dump is another database's. */
+  readonly isSeed?: boolean;
+}
+
+/** Returns the options of a recipe's restore. That of an image stands for a restore of files, which has their passwords. */
+function recipeOptions({ block, isImplied }: DumpTask, { isSeed }: DumpLoad): string[] {
+  if (!block || !recipeCommands(block)) return [];
+  if (isSeed) return ['seed'];
+  return isImplied ? ['exact'] : [];
 }
 
 /**
@@ -206,11 +215,11 @@ export async function loadDump(load: DumpLoad): Promise<void> {
       if (!isUp && found.block && recipeCommands(found.block)) await probe();
       const report = step('loading');
       const onProgress = (doneBytes: number): void => report(doneBytes, load.sizeBytes);
-      const run = { signal, clock, onProgress };
+      const run = { signal, clock, onProgress, args: recipeOptions(found, load) };
       return await loadInto(found, load.read, run).catch((error: unknown) => {
         if (AppError.from(error).context['recipeExitCode'] !== scriptErrorCode) throw error;
         isUp = true;
-        return loadInto(found, load.read, { ...run, args: ['fallback'] });
+        return loadInto(found, load.read, { ...run, args: [...run.args, 'fallback'] });
       });
     } catch (error) {
       signal.throwIfAborted();

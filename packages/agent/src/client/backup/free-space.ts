@@ -7,20 +7,22 @@ import { type Clock, diskReserves, type FileSystemUsage, fileSystemUsage } from 
 import { sizeText } from '#runtime';
 import { repositoryOf, type Session } from './session.ts';
 
+/** How errors name the directory in which data is staged. */
+const staging = 'its host_volumes_dir';
 /** Interval in milliseconds at which the free space is checked. */
 const watchMs = 100;
 /** The types of Btrfs, ZFS and bcachefs, on which data can take less space than its size. */
 const compressingFileSystems = [0x9123683e, 0x2fc12fc1, 0xca451a4e];
 
-const diskFull = (sizes = ''): Error =>
+const diskFull = (disk: string, sizes = ''): Error =>
   backupError(
     'disk-full',
-    `the data does not fit on the disk of its host_volumes_dir${sizes}: free space there, or choose another node`,
+    `the data does not fit on the disk of ${disk}${sizes}: free space there, or choose another node`,
   );
 
 interface SpaceDependencies {
   readonly clock: Clock;
-  readonly store: VolumeStore;
+  readonly store: Pick<VolumeStore, 'diskUsage'>;
 }
 
 /** Returns which space a transfer may use. Once tasks have filled a disk, only root's reserve is left to restore into. */
@@ -50,12 +52,13 @@ export async function unlessDiskFills<T>(
   session: Session,
   { clock, store }: SpaceDependencies,
   work: () => Promise<T>,
+  disk = staging,
 ): Promise<T> {
   const before = await store.diskUsage();
   const space = usableSpace(before);
   const floorBytes = minFreeBytes(before);
   using _watch = watchSpace(session, clock, async () => {
-    if ((await store.diskUsage())[space] < floorBytes) throw diskFull();
+    if ((await store.diskUsage())[space] < floorBytes) throw diskFull(disk);
   });
   return await work();
 }
@@ -68,10 +71,10 @@ async function mayFit(directory: string, bytes: number): Promise<boolean> {
 }
 
 /** Refuses data of a known size that can't fit into a directory, before any of it is written. */
-export async function requireSpace(directory: string, bytes: number): Promise<void> {
+export async function requireSpace(directory: string, bytes: number, disk = staging): Promise<void> {
   if (await mayFit(directory, bytes)) return;
   const { available } = await fileSystemUsage(directory);
-  throw diskFull(` (${sizeText(bytes)}, with ${sizeText(available)} free)`);
+  throw diskFull(disk, ` (${sizeText(bytes)}, with ${sizeText(available)} free)`);
 }
 
 /** Refuses a backup that can't fit into a directory. restic allocates a whole file at once, faster than any watch. */

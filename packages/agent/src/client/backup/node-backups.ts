@@ -3,11 +3,11 @@
 
 import { once } from 'node:events';
 import { createReadStream } from 'node:fs';
-import { appendFile, mkdir, stat } from 'node:fs/promises';
+import { mkdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type BackupOrder, BackupOrderResult, make, type OrderedVolume } from '@serai/api';
 import { Freezer, Restic, type VolumeRun, VolumeStore } from '#backup';
-import { AppError, type Clock, type Logger, type Random } from '#base';
+import { AppError, type Clock, fileSystemUsage, type Logger, type Random } from '#base';
 import type { RpcStream } from '#rpc';
 import { type HostVolumes, packSeedRecord } from '#volumes';
 import type { ClientOptions, TaskDrivers } from '../options.ts';
@@ -19,11 +19,11 @@ import { describeDatabase, findDatabase } from './database.ts';
 import { downloadDump } from './download.ts';
 import { dumpingTask, loadDump, restartWorkers } from './dump.ts';
 import { unlessDiskFills } from './free-space.ts';
-import { keptPasswords } from './kept-passwords.ts';
 import { NodeVolumes } from './node-volumes.ts';
 import { awaitRecovery } from './pause.ts';
 import { recipeProblems } from './recipe-problems.ts';
 import { Rehearsals } from './rehearsals.ts';
+import { prepareSeed } from './seed-dump.ts';
 import { awaitCommit, type Session, serveOrder } from './session.ts';
 import { Stages } from './stages.ts';
 import { type BackedUpAlloc, tasksUsing, type VolumeTask } from './volume-tasks.ts';
@@ -188,8 +188,9 @@ export class NodeBackups {
     const found = await findDatabase(this.#tasksOf(volume), search);
     if (!found) return {};
     const original = { path: await this.#sourcePath(session), tasks: () => [found] };
-    const Notes = await this.#rehearsals.run(session, original);
-    return { Notes, ...(await describeDatabase(found, { ...search, isDump: true })) };
+    // A change during the rehearsal must not count as proven.
+    const described = await describeDatabase(found, { ...search, isDump: true });
+    return { ...described, Notes: await this.#rehearsals.run(session, original) };
   }
 
   /** Adds the volume's database to a result, and why its dump may not be restored. That still counts: a person can load it. */
@@ -243,16 +244,20 @@ export class NodeBackups {
     await this.#store.withStaged(async (staged) => {
       const file = join(staged, 'dump');
       await this.#unlessDiskFills(session, () => downloadDump(this.#restic, session, file));
-      if (order.Action === 'seed') {
+      const isSeed = order.Action === 'seed';
+      if (isSeed) {
         const stage = this.#store.stageDirectory(order.StageID);
-        await appendFile(file, await keptPasswords(tasks(), stage, { clock, signal }));
+        await prepareSeed(tasks(), { file, stage }, { clock, signal });
       }
       step('waiting for the volume');
       await awaitCommit(session);
 
       const read = (): AsyncIterable<Uint8Array> => createReadStream(file, { signal });
-      const load = { tasks, read, clock, signal, step, sizeBytes: (await stat(file)).size };
-      await loadDump(load);
+      const load = { tasks, read, clock, signal, step, isSeed, sizeBytes: (await stat(file)).size };
+      // The database can be much larger than its dump, and on another disk.
+      const path = (await this.#directoryOf(volume)) ?? staged;
+      const disk = { diskUsage: () => fileSystemUsage(path) };
+      await unlessDiskFills(session, { clock, store: disk }, () => loadDump(load), 'the volume');
       await restartWorkers(load);
     });
   }

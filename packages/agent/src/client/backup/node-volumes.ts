@@ -29,6 +29,11 @@ export class NodeVolumes {
     return Kind === 'host' ? this.#host.findDynamic(ID)?.path : this.#host.staticPath(Name);
   }
 
+  /** Returns a directory on the disk that would get a volume that the node lacks, if that is known. */
+  async rootFor({ Kind }: OrderedVolume): Promise<string | undefined> {
+    return Kind === 'docker' ? await this.#docker.root() : undefined;
+  }
+
   /** Whether a container has the volume mounted, which need not be a task's. */
   async isMounted({ Kind, Name }: OrderedVolume): Promise<boolean> {
     return Kind === 'docker' && (await this.#docker.isMounted(Name));

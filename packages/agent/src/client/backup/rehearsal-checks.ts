@@ -20,6 +20,8 @@ interface Loaded extends CommandRun {
   readonly copy: DumpTask;
   /** The dump. */
   readonly file: string;
+  /** Whether the dump was made just now, to try the recipe of an image. Later dumps must have the same `Basis`. */
+  readonly isTrial: boolean;
 }
 
 /** Returns what was checked. @throws AppError `not-restorable` if the copy lacks something */
@@ -36,11 +38,16 @@ export async function checkLoaded(loaded: Loaded): Promise<string[]> {
   );
 
   // Nobody has chosen to give up the volume's other contents.
-  if (original.isImplied) {
+  if (loaded.isTrial) {
     const ofCopy = await readSettings(original, copy, loaded);
     const ofOriginal = await readSettings(original, original, loaded);
     const lost = ofOriginal.filter((line) => !ofCopy.includes(line));
-    await requireNone(copy, lost, 'the volume has settings or files that a dump does not hold');
+    const added = ofCopy.filter((line) => !ofOriginal.includes(line)).map((line) => `only restored: ${line}`);
+    await requireNone(
+      copy,
+      [...lost, ...added],
+      'the volume has settings or files that a dump does not hold',
+    );
   }
 
   const { isComplete, text } = compareDumps(

@@ -114,7 +114,8 @@ export class Rehearsals {
     if (misplaced) throw notRehearsed(misplaced);
 
     const file = join(directory, 'dump');
-    if (order.Backup === '') {
+    const isTrial = order.Backup === '';
+    if (isTrial) {
       if (unsupported) throw notRehearsed(unsupported);
       step('dumping');
       await withDumpAndFacts(tasks(), { clock, signal }, (dump) => writeFile(file, dump, { mode: 0o600 }));
@@ -155,7 +156,7 @@ export class Rehearsals {
       await loadDump({ tasks: () => [copy], read, clock, signal, step, sizeBytes: (await stat(file)).size });
 
       step('checking the result');
-      return await checkLoaded({ volume, original: loader, copy, file, clock, signal });
+      return await checkLoaded({ volume, original: loader, copy, file, isTrial, clock, signal });
     } catch (error) {
       signal.throwIfAborted();
       throw await classifyFailure(error, scratch, loader);

@@ -3,7 +3,7 @@
 // `BackupOrder` describes the actions.
 
 import { existsSync } from 'node:fs';
-import { mkdir, readdir, readFile } from 'node:fs/promises';
+import { mkdir, readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import {
   type BackupOrderResult,
@@ -107,6 +107,7 @@ export class Stages {
       if (order.Backup === 'kept') await store.stageKept(contents, order.CopyID);
       else await mkdir(contents, { recursive: true, mode: 0o700 });
       const isComplete = await unlessDiskFills(session, this.#deps, () => this.#fill(session, directory));
+      if (order.Mode !== 'dump' && order.Backup !== 'kept') await this.#requireFinalSpace(session, directory);
 
       step('writing to disk');
       await store.sync(contents);
@@ -128,6 +129,20 @@ export class Stages {
       await downloadFiles(restic, session, contents);
     }
     return true;
+  }
+
+  /** Refuses staged files that a commit would copy to another disk, such as Docker's, on which they don't fit. */
+  async #requireFinalSpace(session: Session, directory: string): Promise<void> {
+    const { volumes } = this.#deps;
+    const present = await volumes.find(session.volume);
+    const final = present ?? (await volumes.rootFor(session.volume));
+    if (!final || !existsSync(final) || (await stat(final)).dev === (await stat(directory)).dev) return;
+
+    const sizeOf = async (path: string): Promise<number> =>
+      await measureVolume(await this.#volumeRun(directory, path, session));
+    // The present files are set aside first.
+    const freed = present ? await sizeOf(present) : 0;
+    await requireSpace(final, (await sizeOf(contentsOf(directory))) - freed, final);
   }
 
   /** Replaces a volume's contents with the staged ones, or finishes an interrupted commit. */

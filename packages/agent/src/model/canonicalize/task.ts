@@ -78,7 +78,7 @@ function canonicalizeCommand(given: Input<TaskCommand>): Input<TaskCommand> {
 }
 
 function canonicalizeBackup(given: Input<TaskBackup>): Input<TaskBackup> {
-  const Mode = given.Mode || (given.Recipe || given.DumpCommand?.length ? 'dump' : 'freeze');
+  const Mode = given.Mode || (given.Recipe || given.DumpCommand?.length ? 'dump' : '');
   return {
     ...withoutRecipeCommands(given),
     ...(given.ForVolumes && { ForVolumes: given.ForVolumes.map(canonicalizeBackup) }),

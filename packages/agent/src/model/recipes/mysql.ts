@@ -7,6 +7,18 @@ const systemSchemas = "('mysql', 'sys', 'information_schema', 'performance_schem
 /** Leaves out the image's own accounts: the password of `healthcheck` must match a file on the new volume. */
 const usersAccounts = "User NOT IN ('root', 'healthcheck', 'mariadb.sys') AND User NOT LIKE 'mysql.%'";
 
+const accountTables =
+  'global_priv,user,db,tables_priv,columns_priv,procs_priv,proxies_priv,roles_mapping,global_grants,default_roles';
+
+/** The paths in the data directory of the files that a server writes by itself, and that a dump replaces or doesn't need. */
+const serversFiles = [
+  '^(mysql|sys|performance_schema|#[^/]*)/',
+  '/.*[.](ibd|frm|opt|par|TRG|TRN|sdi)$',
+  '^[^/]*[.]([0-9]{6,}(.idx)?|index|state|pid|err|dblwr|lock)$',
+  '^(ib_buffer_pool|ib_logfile[0-9]+|ibtmp1|undo_?[0-9]+|tc.log|ddl_recovery.*log|multi-master.info)$',
+  '^((mysql|mariadb)_upgrade_(info|history)|[.]my-healthcheck.cnf|[.].*_history)$',
+].join('|');
+
 const dumpFunctions = `dumper=$(command -v mariadb-dump || command -v mysqldump) || fail 'the task has neither mariadb-dump nor mysqldump'
 case $("$dumper" --version) in *MariaDB*) gtid= ;; *) gtid=--set-gtid-purged=OFF ;; esac
 dump() { run "$dumper" --single-transaction --no-tablespaces --hex-blob $gtid "$@"; }
@@ -66,7 +78,7 @@ if [ -n "$versioned" ]; then
 fi
 if [ "$user" = root ]; then
   echo 'USE mysql;'
-  rows global_priv,user,db,tables_priv,columns_priv,procs_priv,proxies_priv,roles_mapping,global_grants,default_roles "${usersAccounts}"
+  rows ${accountTables} "${usersAccounts}"
   rows role_edges,servers,func,plugin,component TRUE
   echo 'FLUSH PRIVILEGES;'
 else
@@ -80,8 +92,11 @@ else
 fi
 [ -z "$databases" ] || dump $history --routines --events --add-drop-database --databases -- $databases`,
   // The app's account keeps its present password. Only root may name another account as a definer.
-  restore: `if [ "$user" = root ]; then
+  // In a rehearsal, an event would change the rows before they are counted.
+  restore: `[ -z "$SERAI_REHEARSAL" ] || ask 'SET GLOBAL event_scheduler = OFF' 2>/dev/null || true
+if [ "$user" = root ]; then
   run "$client" --binary-mode --comments
+  ! has_option exact || exit 0
   app=$(setting MARIADB_USER MYSQL_USER | edit "s/'/''/g")
   password=$(setting MARIADB_PASSWORD MYSQL_PASSWORD | edit "s/'/''/g")
   host=$(setting MARIADB_USER_HOST | edit "s/'/''/g")
@@ -93,12 +108,21 @@ fi
 edit -E '/^(\\/\\*!|CREATE )/s/DEFINER=[^ ]+@[^ *]+/DEFINER=CURRENT_USER/' | run "$client" --binary-mode --comments`,
   facts: `ask "SET sql_mode = ''; /*!80003 SET information_schema_stats_expiry = 0 */; ${factQueries}" |
   run "$client" -NBrf --init-command="SET sql_mode = '', lock_wait_timeout = 1"`,
-  settings: `directory=$(ask 'SELECT @@datadir')
-other_files "$1" "$(dirname "$directory/mysql")"
+  // A dump lacks root's passwords, and the authority that has signed the certificates of accounts.
+  settings: `directory=$(dirname "$(ask 'SELECT @@datadir')/mysql")
+other_files "$1" "$directory"
+(cd "$directory" && find . -name lost+found -prune -o -type f -print) | edit -E -e 's,^[.]/,,' -e '\\@${serversFiles}@d'
 [ ! -e "$directory/mysqld-auto.cnf" ] || cksum "$directory/mysqld-auto.cnf"
 [ "$user" = root ] || fail "only root can dump the accounts"
-ask "SELECT CONCAT('account root@', Host) FROM mysql.user WHERE User = 'root' AND Host IN ('%', 'localhost')"`,
-  // An account that only the dump has is locked.
+ask "SELECT CONCAT('account ', User, '@', Host) FROM mysql.user WHERE User = 'root' OR (${usersAccounts})"
+ask "SELECT CONCAT('database ', schema_name) FROM information_schema.schemata WHERE schema_name NOT LIKE '#mysql50#%'"
+case $(ask 'SELECT VERSION()') in
+  *MariaDB*) ;;
+  *) ask "SELECT CONCAT('replica of ', Host) FROM mysql.slave_master_info" ;;
+esac
+[ -z "$(ask "SELECT 1 FROM mysql.user WHERE ssl_type IN ('X509', 'SPECIFIED')")" ] || [ ! -e "$directory/ca.pem" ] || cksum "$directory/ca.pem"
+"$client" --protocol=tcp -h 127.0.0.1 -P "$(ask 'SELECT @@port')" -u root -NBe "SELECT 'root logs in over TCP'" 2>/dev/null || true`,
+  // An account that only the dump has is locked. Its logins at other servers are replaced too.
   passwords: `[ "$user" = root ] || exit 0
 ${dumpFunctions}
 echo 'USE mysql;'
@@ -106,6 +130,12 @@ case $(ask 'SELECT VERSION()') in
   *MariaDB*) echo "UPDATE global_priv SET Priv = JSON_SET(Priv, '$.account_locked', TRUE) WHERE ${usersAccounts};" ;;
   *) echo "UPDATE user SET account_locked = 'Y' WHERE ${usersAccounts};" ;;
 esac
-rows global_priv,user "${usersAccounts}"
+rows ${accountTables} "${usersAccounts}"
+echo 'DELETE FROM servers;'
+rows role_edges,servers TRUE
 echo 'FLUSH PRIVILEGES;'`,
+  ownDatabase: `name=$(setting MARIADB_DATABASE MYSQL_DATABASE)
+ask 'SHOW DATABASES' | while IFS= read -r each; do
+  [ "$each" != "$name" ] || printf 'USE \`%s\`;\\n' "$name"
+done`,
 };

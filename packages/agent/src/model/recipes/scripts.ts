@@ -11,11 +11,17 @@ export interface RecipeScripts {
   /** Prints the data directory. Further lines are `timescaledb`, and `preloads` if it may have background workers. */
   readonly probe: string;
   readonly dump: string;
+  /**
+   * Its arguments are options. `exact`: all passwords become those of the dump. `seed`: the dump is another database's,
+   * so its logins at other servers are cleared. `fallback`: a statement has failed in an earlier attempt.
+   */
   readonly restore: string;
   /** Prints what a restore must bring back, as lines of `name|count|stamp`. A change of the object changes its line. */
   readonly facts: string;
-  /** Prints a line for each thing that the volume at `$1` holds, but a dump does not. */
+  /** Prints a line for each thing on the volume at `$1` that a restored copy may lack, or have in addition. */
   readonly settings: string;
   /** Prints the SQL that gives the accounts their present passwords again, after another database's dump. */
   readonly passwords: string;
+  /** Prints how a line begins in a dump with the database that the task's variables name, or nothing without one. */
+  readonly ownDatabase: string;
 }

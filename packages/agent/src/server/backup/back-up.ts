@@ -227,11 +227,13 @@ async function copySet(run: Run, sources: readonly Source[]): Promise<void> {
   } catch (error) {
     if (!hasImpliedRecipe || !['dump-failed', 'dump-stalled'].includes(backupFaultOf(error) ?? ''))
       throw error;
-    const RecipeObstacle = AppError.from(error).message;
-    await saveSource(run, row, { IsRecipeProven: false, RecipeObstacle });
-    await run.warn(`The files of ${labelOf(row)} are backed up instead of a dump: ${RecipeObstacle}`);
-    await copyVolumes(run, current());
+    await saveSource(run, row, { ProvenBasis: '', RecipeObstacle: AppError.from(error).message });
   }
+
+  const { ProvenBasis, RecipeObstacle } = sourceOf(run.context.store.snapshot(), row).row;
+  if (!hasImpliedRecipe || ProvenBasis) return;
+  await run.warn(`The files of ${labelOf(row)} are backed up instead of a dump: ${RecipeObstacle}`);
+  await copyVolumes(run, current());
 }
 
 /** A volume whose record gets a backup, and the one that is read for it. They differ only among replicas. */

@@ -25,9 +25,10 @@ export async function tryRecipe(run: BackupRun, { row, nodeId }: Source): Promis
     const call = orderCall({ ...run, signal }, label);
     const [result] = await whileReconnecting(call, () => NodeOrder.carryOut(order, call));
     if (!result?.Database) return;
-    await saveSource(run, row, { Database: result.Database, IsRecipeProven: true, RecipeObstacle: '' });
+    const { Database, Basis: ProvenBasis = '' } = result;
+    await saveSource(run, row, { Database, ProvenBasis, RecipeObstacle: '' });
     await run.log(
-      `From now on, ${label} is backed up with the recipe ${result.Database.Recipe}: ${result.Notes?.join('; ')}`,
+      `From now on, ${label} is backed up with the recipe ${Database.Recipe}: ${result.Notes?.join('; ')}`,
     );
   };
 

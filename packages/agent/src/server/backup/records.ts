@@ -15,6 +15,9 @@ const maxKeptShrinks = 4;
 /** Size in bytes below which the shrinking of a volume is not reported. */
 const smallVolumeBytes = 1024 * 1024;
 
+const changedSinceTrial =
+  "its image, settings, accounts or databases have changed since the recipe's rehearsal";
+
 /** Whether a backup of the state has the record of a volume's backup. */
 export const includesBackup = (ofState: RecordedBackup, backup: RecordedBackup): boolean =>
   ofState.Index === undefined
@@ -60,14 +63,16 @@ export function withBackup({ row, policy }: Source, backup: RecordedBackup): Bac
   return { ...next, Shrinks: [shrink, ...shrinksOf(row).slice(1 - maxKeptShrinks)] };
 }
 
-/** Returns what a backup's findings change in its volume's record. A new basis needs a rehearsal. */
+/** Returns what a backup's findings change in its volume's record. A new basis needs a rehearsal, and ends a proof. */
 export function findingsChange(
   row: BackupSourceRow,
-  { Problem = '', Database, Basis }: Partial<BackupOrderResult>,
+  { Problem = '', Database, Basis, Mode }: Partial<BackupOrderResult>,
   nowMs: number,
 ): Partial<BackupSourceRow> {
+  const endsProof = Mode === 'dump' && row.ProvenBasis && Basis !== row.ProvenBasis;
   return {
     RecipeProblem: Problem,
+    ...(endsProof && { ProvenBasis: '', RecipeObstacle: changedSinceTrial }),
     ...(Database && { Database }),
     ...(Basis && Basis !== row.Basis && { Basis, ChangedMs: row.ChangedMs || nowMs }),
   };

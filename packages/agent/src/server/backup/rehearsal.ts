@@ -142,7 +142,7 @@ async function rehearseBackup(run: Run, source: Source): Promise<void> {
       await record({
         RehearsalError,
         UnrestorableMode: backup.Mode,
-        ...(backup.Mode === 'dump' && { IsRecipeProven: false, RecipeObstacle: message }),
+        ...(backup.Mode === 'dump' && { ProvenBasis: '', RecipeObstacle: message }),
         ...(!source.row.RehearsalError && { MayBeDamaged: isSuspect }),
       });
       throw new AppError('invalid', `${label}: ${RehearsalError}`);

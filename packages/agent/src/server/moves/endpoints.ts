@@ -49,7 +49,7 @@ export function moveEndpoints(context: BackupContext): readonly Endpoint[] {
     endpoint(Backup_Seed, async ({ Seed, Namespace }, { guard }) => {
       const pairs = findSeedPairs(store.snapshot(), guard, { ...Seed, Namespace: Namespace || 'default' });
       const started = await queueOperation(context, (tx, stamp) =>
-        startSeeding(tx, { context, guard, pairs }, stamp),
+        startSeeding(tx, { context, guard, pairs, asIs: Seed.AsIs ?? [] }, stamp),
       );
       return { Operations: started.Operation, Index: started.Index };
     }),

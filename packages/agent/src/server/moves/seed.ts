@@ -3,7 +3,14 @@
 
 import { type BackupOperation, backupPermissions, type JobSeed } from '@serai/api';
 import { AppError, must } from '#base';
-import { backupBlockOf, isUseOf, type VolumeUse, volumeUses } from '#model';
+import {
+  backupBlockOf,
+  isUseOf,
+  recipeCommands,
+  unqualifiedVolumeName,
+  type VolumeUse,
+  volumeUses,
+} from '#model';
 import { type RecordedBackup, type StateReader, type Tx, updateBackupSource } from '#state';
 import type { AccessGuard } from '../authz/guard.ts';
 import type { BackupContext } from '../backup/context.ts';
@@ -53,6 +60,25 @@ function mountsOf(state: StateReader, namespace: string, id: string): Mount[] {
   return mounts;
 }
 
+/** Returns the volumes of one job that the other neither shares nor has a counterpart of. */
+function unmatched(own: readonly Mount[], others: readonly Mount[]): Source[] {
+  const hasMatch = ({ source, place }: Mount): boolean =>
+    others.some((other) => other.place === place || other.source.row.ID === source.row.ID);
+  const matched = own.filter(hasMatch).map(({ source }) => source);
+  return own.map(({ source }) => source).filter((source) => !matched.includes(source));
+}
+
+/** @throws AppError if a volume of the target may be a renamed counterpart, which would keep its old data */
+function requireCounterparts(origins: readonly Mount[], targets: readonly Mount[]): void {
+  const from = unmatched(origins, targets).find(({ mode }) => mode !== 'off');
+  const [to] = unmatched(targets, origins);
+  if (!from || !to) return;
+  throw new AppError(
+    'invalid',
+    `${labelOf(to.row)} would keep its data, and ${labelOf(from.row)} would not be copied: if they belong together, mount both in services of the same name, at the same path. Otherwise remove one of them for the seed`,
+  );
+}
+
 /** Pairs the volumes that two jobs mount at the same place, and requires the permissions for both. */
 export function findSeedPairs(
   state: StateReader,
@@ -64,7 +90,9 @@ export function findSeedPairs(
   const origins = mountsOf(state, FromNamespace || Namespace, FromJobID);
 
   const pairs = new Map<string, SeedPair>();
-  for (const to of mountsOf(state, Namespace, JobID)) {
+  const targets = mountsOf(state, Namespace, JobID);
+  requireCounterparts(origins, targets);
+  for (const to of targets) {
     const { ID } = to.source.row;
     const origin = origins.find(({ place }) => place === to.place)?.source;
     const isShared = origins.some(({ source }) => source.row.ID === ID);
@@ -104,6 +132,22 @@ function chooseSeed({ to, from }: SeedPair): RecordedBackup {
   );
 }
 
+/** @throws AppError unless the request names each volume whose passwords, if it has any, no recipe replaces */
+function requireNamed(pairs: readonly SeedPair[], asIs: readonly string[]): void {
+  const keepsPasswords = (pair: SeedPair): boolean => {
+    const block = backupBlockOf(pair.to.use);
+    return chooseSeed(pair).Mode === 'dump' && (block?.Mode !== 'dump' || Boolean(recipeCommands(block)));
+  };
+  const names = pairs
+    .filter((pair) => !keepsPasswords(pair))
+    .map(({ from: { row } }) => unqualifiedVolumeName(row.Name, row.Namespace));
+  if (names.every((name) => asIs.includes(name))) return;
+  throw new AppError(
+    'conflict',
+    `without a recipe, a volume is copied with any passwords in it, which then work in the target. To accept that, add ${names.map((name) => `-as-is=${name}`).join(' ')}`,
+  );
+}
+
 /** Lets the target's task load a dump with the source's recipe. @throws AppError unless a task runs that can load it */
 function prepareLoad(tx: Tx, { to: { source, use }, from }: SeedPair): void {
   const { Database } = from.row;
@@ -123,9 +167,16 @@ export function startSeeding(
     context,
     guard,
     pairs,
-  }: { readonly context: BackupContext; readonly guard: AccessGuard; readonly pairs: readonly SeedPair[] },
+    asIs,
+  }: {
+    readonly context: BackupContext;
+    readonly guard: AccessGuard;
+    readonly pairs: readonly SeedPair[];
+    readonly asIs: readonly string[];
+  },
   stamp: Stamp,
 ): BackupOperation[] {
+  requireNamed(pairs, asIs);
   const lock = `seed/${stamp.uuid()}`;
   return pairs.map((pair) => {
     const backup = chooseSeed(pair);

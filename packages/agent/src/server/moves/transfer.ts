@@ -1,9 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
 // The stored plan of a restore or move, and what each of its phases changes in the volumes' records. Pure.
 
-import type { BackupOperation, BackupOrderResult, HostVolume, KeptCopy, Node } from '@serai/api';
+import {
+  type BackupOperation,
+  type BackupOrderResult,
+  type HostVolume,
+  type KeptCopy,
+  type Node,
+  nodeSupports,
+} from '@serai/api';
 import { AppError } from '#base';
-import { hasOutdatedFiles, lacksDump } from '#model';
+import { backupBlockOf, hasOutdatedFiles, lacksDump } from '#model';
 import {
   type BackupSourceRow,
   deleteTree,
@@ -19,7 +26,7 @@ import type { BackupRun, Outcome } from '../backup/operation.ts';
 import type { Stamp } from '../core/stamp.ts';
 import type { GrantsImages } from '../images/grants.ts';
 import { siblingsOf } from '../volumes/replicas/replica-set.ts';
-import { isUnreachable, type Source, storedSources, volumeSources } from '../volumes/sources.ts';
+import { groupsUsing, isUnreachable, type Source, storedSources, volumeSources } from '../volumes/sources.ts';
 import { arrivalOn, type DestinationRequest } from './destination.ts';
 
 /** In place of a backup's ID: the files that a stopped replica still has. */
@@ -134,6 +141,9 @@ export function planTransfer(
       : origin.Copies.find(({ ID }) => ID === Backup);
   if (!backup && !copy && Backup !== 'empty') throw new AppError('not-found', `backup ${Backup} has expired`);
 
+  const LoadsDump = backup?.Mode === 'dump' && args.CloneOf === '';
+  if (LoadsDump) requireAbleNode(tx, row, node);
+
   const replaced = nodeId === node.ID ? row : replaces;
   return {
     ID: row.ID,
@@ -150,11 +160,22 @@ export function planTransfer(
       !replaced &&
       !row.Copies.some(({ NodeID, Pending }) => Pending && NodeID === node.ID),
     From: copy ? { NodeID: copy.NodeID, CopyID: copy.ID } : null,
-    LoadsDump: backup?.Mode === 'dump' && args.CloneOf === '',
+    LoadsDump,
     AwaitedDump: replaced !== undefined && lacksDump(replaced),
     StageID: uuid(),
     CopyID: uuid(),
   };
+}
+
+/** @throws AppError if a dump needs the recipe of the volume's image, and the node can't use that */
+function requireAbleNode(state: StateReader, row: BackupSourceRow, node: Node): void {
+  if (!row.Database || nodeSupports(node, 'imageRecipes')) return;
+  const uses = groupsUsing(state, row).flatMap((each) => each.uses);
+  if (uses.some((use) => backupBlockOf(use)?.Mode === 'dump')) return;
+  throw new AppError(
+    'unsupported',
+    `node ${node.Name} cannot load a dump with the recipe of an image: upgrade it, or choose another node`,
+  );
 }
 
 /** Records a copy of a volume on a node, unless one with that ID is known. */

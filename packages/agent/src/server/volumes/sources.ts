@@ -7,6 +7,7 @@ import {
   type HostVolume,
   hostVolumeStates,
   type Job,
+  nodeSupports,
   type TaskGroup,
   zeroTime,
 } from '@serai/api';
@@ -98,9 +99,9 @@ export function sourceOf(state: StateReader, known: BackupSourceRow): Source {
 
   const uses = users.flatMap(allocVolumeUses).filter((use) => isUseOf(use, row));
   const declared = (uses.every(({ readOnly }) => readOnly) && row.Policy) || backupPolicyOf(uses);
-  const mayImplyRecipe = allowsImpliedRecipe(row, users);
+  const mayImplyRecipe = nodeSupports(state.node(nodeId), 'imageRecipes') && allowsImpliedRecipe(row, users);
   const hasImpliedRecipe =
-    mayImplyRecipe && row.IsRecipeProven === true && uses.some((use) => runsDatabase(use, row.Database));
+    mayImplyRecipe && Boolean(row.ProvenBasis) && uses.some((use) => runsDatabase(use, row.Database));
   const policy = hasImpliedRecipe ? { ...declared, Mode: 'dump' } : declared;
   const isUnwanted = row.Kind === 'static' && !uses.some((use) => backupBlockOf(use));
   const volume = row.Kind === 'host' && nodeId !== '' ? state.hostVolume(row.ID) : undefined;
@@ -131,8 +132,8 @@ function allowsImpliedRecipe(row: BackupSourceRow, users: readonly Allocation[])
     .filter(({ Job: job }) => !job?.OneOff)
     .flatMap(allocVolumeUses)
     .filter(({ readOnly }) => !readOnly);
-  const hasBlock = writes.some((use) => isUseOf(use, row) && backupBlockOf(use));
-  return !row.ReplicaOf && !hasBlock && new Set(writes.map(({ task }) => task.Name)).size === 1;
+  const hasMode = writes.some((use) => isUseOf(use, row) && backupBlockOf(use)?.Mode);
+  return !row.ReplicaOf && !hasMode && new Set(writes.map(({ task }) => task.Name)).size === 1;
 }
 
 /** Whether the group that last used a Docker volume has turned its backups off since. */

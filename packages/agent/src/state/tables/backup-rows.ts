@@ -110,8 +110,8 @@ export interface BackupSourceRow extends VolumeLifecycle {
   readonly RecipeProblem?: string;
   /** The database that its node has last found on it. That task can load its dumps without a `backup` block. */
   readonly Database?: VolumeDatabase | null;
-  /** Whether the recipe of `Database` has passed a rehearsal and not failed since, so that it is the default. */
-  readonly IsRecipeProven?: boolean;
+  /** The `Basis` with which the recipe of `Database` has passed its trial, or ''. While it is set, that recipe is the default. */
+  readonly ProvenBasis?: string;
   /** As in `BackupSource`. */
   readonly RecipeObstacle?: string;
   /** As in `BackupOrderResult`, of the last backup that had one. */

@@ -107,7 +107,7 @@ test('a seed loads the dump of the same mount, and a failed one leaves the data 
   await scene.cluster.run({ ...job, ID: 'staging', TaskGroups: [{ ...group, Volumes }] });
   const seed = async (JobID = 'staging'): Promise<string> => {
     const { Operations } = await scene.cluster.call(api.Backup_Seed, {
-      Seed: { JobID, FromJobID: 'db', FromNamespace: '' },
+      Seed: { JobID, FromJobID: 'db', FromNamespace: '', AsIs: [] },
     });
     return await scene.errorsOf(Promise.resolve({ Operation: must(Operations?.[0], 'restore') }));
   };
@@ -126,6 +126,88 @@ test('a seed loads the dump of the same mount, and a failed one leaves the data 
   assert.deepEqual(scene.orders('load'), []);
   await scene.restore(staging, (await scene.source(staging)).Copies?.[0]?.ID);
   assert.equal(machine.disk.get(staging), 'test rows');
+});
+
+test('a proof ends when what it has covered changes, also without rehearsals', async (t) => {
+  const { scene, machine, after, modes } = await production(t);
+  await scene.backUp();
+  await after(300_000);
+  await scene.setUp({ RehearsalInterval: 0 });
+  await scene.backUp();
+  assert.equal((await modes())?.[0], 'dump');
+
+  machine.findings = { Database, Basis: 'another pg_hba.conf' };
+  await scene.backUp();
+  await scene.backUp();
+  assert.deepEqual((await modes())?.slice(0, 2), ['freeze', 'freeze']);
+});
+
+test("a node of the previous release gets neither backups nor restores with an image's recipe", async (t) => {
+  const { scene, machine, id, after, modes } = await production(t);
+  await scene.backUp();
+  await after(300_000);
+  await scene.backUp();
+  const [dump] = (await scene.source(id)).Backups ?? [];
+
+  for (const key of Object.keys(api.featureAttribute('imageRecipes')))
+    Object.assign(machine.node.node.Attributes ?? {}, { [key]: 'false' });
+  await machine.register();
+  await scene.backUp();
+  assert.deepEqual((await modes())?.slice(0, 2), ['freeze', 'dump']);
+  await assert.rejects(scene.restore(id, dump?.ID), /upgrade it/);
+  assert.equal(machine.disk.get(id), 'rows');
+});
+
+test("a backup block without a mode keeps the image's recipe", async (t) => {
+  const { scene, id, after } = await production(t, { MayShrink: true });
+  await scene.backUp();
+  await after(300_000);
+  assert.equal((await scene.source(id)).Mode, 'dump');
+});
+
+/** Runs a job whose task mounts each volume at a path. */
+async function runWith(scene: Scene, ID: string, mounts: Record<string, string>, policy?: object) {
+  const job = database(policy);
+  const group = must(job.TaskGroups?.[0], 'group');
+  const Volumes: Record<string, api.VolumeRequest> = {};
+  for (const Name of Object.keys(mounts)) {
+    await scene.addVolume(Name);
+    Volumes[Name] = api.make(api.VolumeRequest, { Name, Type: 'host', Source: Name });
+  }
+  const VolumeMounts = Object.entries(mounts).map(([Volume, Destination]) =>
+    api.make(api.VolumeMount, { Volume, Destination, PropagationMode: 'private' }),
+  );
+  const Tasks = [{ ...must(group.Tasks?.[0], 'task'), VolumeMounts }];
+  await scene.cluster.run({ ...job, ID, TaskGroups: [{ ...group, Volumes, Tasks }] });
+}
+
+const seedShop = (scene: Scene, JobID: string, AsIs: string[] = []) =>
+  scene.cluster.call(api.Backup_Seed, { Seed: { JobID, FromJobID: 'shop', FromNamespace: '', AsIs } });
+
+for (const [what, policy] of [
+  ['files', undefined],
+  ['its own dump', { Mode: 'dump', DumpCommand: ['dump'], RestoreCommand: ['load'] }],
+] as const)
+  test(`a seed copies ${what}, with any passwords, only if it names the volume`, async (t) => {
+    const scene = await Scene.start(t);
+    await runWith(scene, 'shop', { rows: '/data' }, policy);
+    await runWith(scene, 'staging', { tests: '/data' }, policy);
+    await scene.setUp();
+    await scene.backUp();
+    await assert.rejects(seedShop(scene, 'staging'), /-as-is=rows/);
+    assert.equal((await seedShop(scene, 'staging', ['rows'])).Operations?.length, 1);
+  });
+
+test('a seed is refused if each job has a volume that the other lacks', async (t) => {
+  const scene = await Scene.start(t);
+  const live = { Mode: 'live' };
+  await runWith(scene, 'shop', { uploads: '/uploads', rows: '/db/data' }, live);
+  await runWith(scene, 'staging', { files: '/uploads', tests: '/db' }, live);
+  await runWith(scene, 'preview', { pictures: '/uploads' });
+  await scene.setUp();
+  await scene.backUp();
+  await assert.rejects(seedShop(scene, 'staging', ['uploads']), /volume tests .*volume rows/);
+  assert.equal((await seedShop(scene, 'preview', ['uploads'])).Operations?.length, 1);
 });
 
 test('a move has its destination check the measured size before anything is copied', async (t) => {

@@ -309,6 +309,7 @@ export async function addMachine(
   const Attributes = {
     ...mockNode().Attributes,
     'serai.version': '0.6.0',
+    ...api.featureAttribute('imageRecipes'),
     'driver.docker': '1',
     'driver.docker.volumes.enabled': 'true',
     'plugins.host_volume.mkdir.version': '1',

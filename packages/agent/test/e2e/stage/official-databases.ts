@@ -18,7 +18,8 @@ exec postgres -F -h 0.0.0.0 -c jit=off "$@"`;
 const startMariadb = `options='--no-defaults --datadir=/var/lib/mysql --innodb-log-file-size=8M --user=root'
 if [ ! -e /var/lib/mysql/mysql ]; then
   cd /usr/share/mysql
-  { echo 'CREATE DATABASE mysql;'; echo 'USE mysql;'; echo 'SET @auth_root_socket = NULL;'; cat mysql_system_tables.sql mysql_system_tables_data.sql; } |
+  { echo 'CREATE DATABASE mysql;'; echo 'USE mysql;'; echo 'SET @auth_root_socket = NULL;'; cat mysql_system_tables.sql mysql_system_tables_data.sql;
+    echo "DELETE FROM global_priv WHERE Host <> 'localhost';"; } |
     mariadbd $options --bootstrap
 fi
 exec mariadbd $options --socket=/tmp/socket`;

@@ -34,6 +34,7 @@ export function testNode(
   const path = join(root, 'db');
   const volumes = {
     find: async () => (fs.existsSync(path) ? path : undefined),
+    root: async () => join(root, 'docker'),
     create: async () => fs.mkdirSync(path, { recursive: true }),
     isMounted: async () => false,
     remove: async () => fs.rmSync(path, { recursive: true }),

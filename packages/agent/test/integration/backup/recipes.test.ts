@@ -70,7 +70,9 @@ function task(
     env,
     sh,
     serve,
-    ask: (script: 'probe' | 'facts' | 'passwords') => run(recipeScript({ Recipe: recipe }, script) ?? []),
+    ask: (script: 'probe' | 'facts' | 'passwords' | 'ownDatabase') =>
+      run(recipeScript({ Recipe: recipe }, script) ?? []),
+    settings: () => run([...(recipeScript({ Recipe: recipe }, 'settings') ?? []), join(cwd, 'data')]),
     dump: () => run(DumpCommand),
     restore: (dump: string, ...args: string[]) => run([...RestoreCommand, ...args], dump),
   };
@@ -135,7 +137,7 @@ test(
     CREATE FUNCTION twice(n float) RETURNS float IMMUTABLE LANGUAGE sql AS 'SELECT 2 * n';
     CREATE FUNCTION scaled(n float) RETURNS float IMMUTABLE LANGUAGE sql AS 'SELECT twice(n)';
     CREATE INDEX ON places (scaled(at));
-    CREATE TABLE own AS SELECT 1 AS n; ALTER EXTENSION cube ADD TABLE own`);
+    CREATE TABLE own (n int); ALTER EXTENSION cube ADD TABLE own`);
     const facts = server.ask('facts');
     const dump = server.dump();
     assert.throws(() => server.restore(dump), { status: 3 });
@@ -145,6 +147,66 @@ test(
 
     server.sql('ALTER DATABASE shop ALLOW_CONNECTIONS false');
     assert.throws(server.dump, { stderr: /would leave out the database shop/ });
+  },
+);
+
+test(
+  'the postgres recipe notices what a dump would lose, and restores or keeps passwords as asked',
+  needs(`${postgresBin}/initdb`),
+  async (t) => {
+    const server = await postgres(t, 'word');
+    const logIn = (user: string, password: string): string =>
+      server.sh(`PGPASSWORD=${password} psql -At postgres ${user}`, 'SELECT 1');
+
+    await t.test('its settings', () => {
+      server.sh('touch data/before-migration.sql');
+      server.sql('CREATE ROLE ann; CREATE EXTENSION postgres_fdw');
+      const before = server.settings();
+      for (const line of [/before-migration/, /account ann/, /database shop/, /postgres_fdw/])
+        assert.match(before, line);
+      server.sh('echo "map root ann" >>data/pg_ident.conf');
+      assert.notEqual(server.settings(), before);
+    });
+
+    await t.test('a seed', () => {
+      server.sql(`CREATE SERVER remote FOREIGN DATA WRAPPER postgres_fdw;
+      CREATE USER MAPPING FOR PUBLIC SERVER remote OPTIONS (password 'secret')`);
+      const dump = server.dump();
+      server.sql("CREATE ROLE tester LOGIN PASSWORD 'test' IN ROLE pg_monitor");
+      const passwords = server.ask('passwords');
+      server.sql('DROP ROLE tester');
+      server.restore(dump + passwords, 'seed');
+      assert.equal(server.sql('SELECT umoptions FROM pg_user_mapping'), '');
+      assert.equal(logIn('tester', 'test'), '1');
+      assert.equal(server.sql("SELECT pg_has_role('tester', 'pg_monitor', 'member')"), 't');
+      Object.assign(server.env, { POSTGRES_DB: 'shop' });
+      assert.ok(dump.includes(`\n${server.ask('ownDatabase').trim()}`));
+      assert.match(server.ask('ownDatabase'), /shop/);
+    });
+
+    await t.test("an extension's rows", () => {
+      server.sql(`BEGIN; CREATE EXTENSION cube; CREATE TABLE shipped AS SELECT 1;
+      ALTER EXTENSION cube ADD TABLE shipped; COMMIT`);
+      server.dump();
+      server.sql('INSERT INTO shipped VALUES (2)');
+      assert.throws(server.dump, { stderr: /would leave out the rows of postgres.shipped/ });
+      server.sql('DROP EXTENSION cube');
+    });
+
+    await t.test('a tablespace', () => {
+      server.sh('mkdir space');
+      server.sql(`CREATE TABLESPACE space LOCATION '${server.cwd}/space'`);
+      assert.throws(server.dump, { stderr: /tablespace space/ });
+      server.sql('DROP TABLESPACE space');
+    });
+
+    await t.test("the backup's password", () => {
+      const dump = server.dump();
+      server.sql(`ALTER ROLE "Shop-owner" PASSWORD 'initial'`);
+      fs.writeFileSync(join(server.cwd, 'password'), 'initial');
+      server.restore(dump, 'exact');
+      assert.equal(logIn('Shop-owner', 'word'), '1');
+    });
   },
 );
 
@@ -294,6 +356,51 @@ test(
     server.sql(`CREATE TABLE shop.exact (n INT, a BIGINT UNSIGNED AS ROW START, b BIGINT UNSIGNED AS ROW END,
       PERIOD FOR SYSTEM_TIME(a, b)) WITH SYSTEM VERSIONING`);
     assert.throws(server.dump, { stderr: /would lack the history of shop.exact/ });
+  },
+);
+
+test(
+  'the mariadb recipe notices what a dump would lose, and restores or keeps passwords as asked',
+  needs('/usr/sbin/mariadbd'),
+  async (t) => {
+    const variables = { MYSQL_USER: 'app', MYSQL_PASSWORD: 'initial', MYSQL_DATABASE: 'shop' };
+    const server = await mariadb(t, 'word', { MARIADB_ROOT_PASSWORD: 'word', ...variables });
+
+    await t.test('its settings', () => {
+      const before = server.settings();
+      assert.doesNotMatch(before, /\/data\/(?!\w+\.pem$)/m);
+      server.sql(`${orders} FLUSH LOGS`);
+      assert.equal(server.settings(), before);
+      server.sh('touch data/before.sql data/shop/old.sql');
+      server.sql("CREATE USER root@'10.%'");
+      for (const line of [/before.sql/, /old.sql/, /root@10/]) assert.match(server.settings(), line);
+      server.sh('rm data/shop/old.sql');
+    });
+
+    await t.test("the backup's password", () => {
+      server.restore(server.dump(), 'exact');
+      assert.equal(server.sh('mariadb -NB -u app -papp', 'SELECT 1'), '1');
+    });
+
+    await t.test('a seed', () => {
+      server.sql("CREATE SERVER remote FOREIGN DATA WRAPPER mysql OPTIONS (HOST 'db', PASSWORD 'secret')");
+      const dump = server.dump();
+      server.sql('DROP SERVER remote; CREATE USER tester; GRANT SELECT ON shop.* TO tester');
+      const passwords = server.ask('passwords');
+      server.sql('DROP USER tester');
+      server.restore(dump + passwords, 'seed');
+      assert.equal(server.sql('SELECT Password FROM mysql.servers'), '');
+      assert.match(server.sql('SHOW GRANTS FOR tester'), /SELECT ON `shop`/);
+      assert.equal(server.ask('ownDatabase'), 'USE `shop`;\n');
+      assert.ok(dump.includes('\nUSE `shop`;'));
+    });
+
+    await t.test('no event runs in a rehearsal', () => {
+      server.sql('SET GLOBAL event_scheduler = ON');
+      Object.assign(server.env, { SERAI_REHEARSAL: '1' });
+      server.restore('');
+      assert.equal(server.sql('SELECT @@event_scheduler'), 'OFF');
+    });
   },
 );
 

@@ -234,3 +234,16 @@ test('a transfer is announced if it may not fit, and stopped only before the dis
   };
   assert.equal((await to.run({ Action: 'stage' }, slowly())).outcome, 'staged');
 });
+
+test("files are not staged for a commit that would fill Docker's own disk", { skip }, async (t) => {
+  const from = testNode(t);
+  const to = testNode(t);
+  const docker = join(to.root, 'docker');
+  to.sh(`mkdir ${docker}; mount -t tmpfs -o size=4m docker ${docker}; rmdir ${to.path}`);
+  using _mounted = { [Symbol.dispose]: () => void to.sh(`umount -l ${docker}`) };
+  const outcomeOf = async (size: string) => {
+    from.sh(`head -c ${size} /dev/urandom >rows`);
+    return (await to.run(stage, (await from.run({ Action: 'copy', Pass: 'all' })).relayed)).outcome;
+  };
+  assert.deepEqual([await outcomeOf('5M'), await outcomeOf('1M')], ['disk-full', 'staged']);
+});

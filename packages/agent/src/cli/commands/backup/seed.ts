@@ -16,13 +16,19 @@ Replaces the data of a Compose project or job with the newest backups of another
 volume gets the backup of the volume that the same service of the other project has at the same path. Volumes that both
 share, or whose counterpart has the backup mode "off", stay as they are.
 
-A database must run, loads the dump as in "serai volume restore", and keeps its own passwords if it has a recipe. What is
-replaced is kept for 7 days, and the output has the command that puts it back.
+A database must run, loads the dump as in "serai volume restore", and keeps its own passwords if it has a recipe. Each
+other volume must be named with -as-is. What is replaced is kept for 7 days, and the output has the command that puts it
+back.
 
 It needs the permissions of "serai backup cp" for the source, and those of "serai volume restore" for the target.`,
   flags: {
     from: { kind: 'text', hint: 'project', help: 'The project or job whose backups are copied.' },
     'from-namespace': { kind: 'text', hint: 'name', help: "Its namespace. Default: the target's." },
+    'as-is': {
+      kind: 'list',
+      hint: 'volume',
+      help: 'A volume of the source to copy without a recipe, and so with any passwords in it.',
+    },
     ...detachFlag,
     yes: { kind: 'bool', help: 'Do not ask before replacing the data.' },
   },
@@ -34,6 +40,7 @@ It needs the permissions of "serai backup cp" for the source, and those of "sera
       JobID: args[0] ?? '',
       FromJobID: flags.text('from'),
       FromNamespace: flags.text('from-namespace'),
+      AsIs: [...flags.list('as-is')],
     };
     if (body.FromJobID === '') throw new UsageError('-from must name the project whose backups are copied');
 

@@ -27,6 +27,7 @@ export const versionFingerprinter: Fingerprinter = {
       ...forPreviousRelease.nodeAttributes,
       ...featureAttribute('taskCommands'),
       ...featureAttribute('anyTaskName'),
+      ...featureAttribute('imageRecipes'),
       ...(!options.disableRemoteExec && featureAttribute('attach')),
     },
   }),

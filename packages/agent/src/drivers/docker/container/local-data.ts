@@ -3,10 +3,12 @@
 
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { any, map, opt, type Static, str, struct } from '@serai/api';
 import { AppError } from '#base';
 import { containerFreezers } from '#supervisor';
 import type { NamedVolumes } from '../../contract.ts';
+import { dataRootOf } from '../engine/data-root.ts';
 import type { EngineClient } from '../engine/engine-client.ts';
 import { hasErrorCode } from '../engine/engine-error.ts';
 import type { ContainerInspect } from '../engine/objects.ts';
@@ -34,6 +36,10 @@ export function dockerVolumes(engine: EngineClient): NamedVolumes {
         if (hasErrorCode(error, 'not-found')) return undefined;
         throw error;
       }
+    },
+    root: async () => {
+      const root = await dataRootOf(engine);
+      return root && join(root, 'volumes');
     },
     create: async (name) => {
       const request = { what: 'creating a volume', body: { Name: name } };

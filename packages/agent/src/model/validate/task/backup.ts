@@ -51,7 +51,7 @@ function validateBlock(
       .map(({ label }) => label),
   );
   errors.addIf(
-    !backupModes.includes(Mode),
+    Mode !== '' && !backupModes.includes(Mode),
     `backup mode ${quote(Mode)} must be one of ${backupModes.join(', ')}`,
   );
   errors.addIf(

@@ -388,10 +388,14 @@ const volumeCases: readonly Case[] = [
     { Namespace: 'own', FromNamespace: 'other' },
     { Namespace: 'other', FromNamespace: 'own' },
   ].map(({ Namespace, FromNamespace }) =>
-    shows(api.Backup_Seed, { Namespace, Seed: { JobID: 'absent', FromJobID: 'absent', FromNamespace } }, [
-      'has no project or job',
-      [may('own', 'host-volume-write') + may('other', 'host-volume-read'), may('*', 'host-volume-write')],
-    ]),
+    shows(
+      api.Backup_Seed,
+      { Namespace, Seed: { JobID: 'absent', FromJobID: 'absent', FromNamespace, AsIs: [] } },
+      [
+        'has no project or job',
+        [may('own', 'host-volume-write') + may('other', 'host-volume-read'), may('*', 'host-volume-write')],
+      ],
+    ),
   ),
   shows(api.Backup_Drain, { Drain: api.make(api.VolumeDrain, { NodeID: 'removed' }) }, [
     canary,

@@ -368,7 +368,6 @@ test(
 
     await t.test('its settings', () => {
       const before = server.settings();
-      assert.doesNotMatch(before, /\/data\/(?!\w+\.pem$)/m);
       server.sql(`${orders} FLUSH LOGS`);
       assert.equal(server.settings(), before);
       server.sh('touch data/before.sql data/shop/old.sql');

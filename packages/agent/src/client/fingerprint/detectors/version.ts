@@ -28,6 +28,7 @@ export const versionFingerprinter: Fingerprinter = {
       ...featureAttribute('taskCommands'),
       ...featureAttribute('anyTaskName'),
       ...featureAttribute('incomingRules'),
+      ...featureAttribute('imageRecipes'),
       ...(!options.disableRemoteExec && featureAttribute('attach')),
     },
   }),

@@ -27,7 +27,7 @@ import { ingressPurpose } from '../keyring/sealed-fields.ts';
 import { issueMeshLeaf, meshTrust } from '../mesh/authority.ts';
 import { secureHosts, servedCertificate, withStoppedHosts } from './certificates.ts';
 import type { IngressContext } from './context.ts';
-import { ingressNodeDenial } from './nodes.ts';
+import { ingressNodeDenial } from '../cluster/ingress-admission.ts';
 import { withRouteSecrets } from './passwords.ts';
 import { noteClosedRoutes } from './route-health.ts';
 import { ingressRoutes } from './routes.ts';

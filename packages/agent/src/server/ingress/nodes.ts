@@ -2,11 +2,11 @@
 // What the leader knows about the ingress nodes. It is not stored: each node repeats its report every few seconds.
 
 import type { Ingress_Report, Node } from '@serai/api';
-import { type Clock, Notifier, type ReasonCode } from '#base';
+import { type Clock, Notifier } from '#base';
 import { maxUnreachableBackends } from '#ingress';
-import { admitsEveryIngressNode, ingressNodeAttribute, ingressSettingsRow, type StateReader } from '#state';
+import type { StateReader } from '#state';
+import { ingressNodeDenial } from '../cluster/ingress-admission.ts';
 import type { Args } from '../core/endpoint.ts';
-import { serverIdOf } from '../nodes/node-server.ts';
 
 /** Maximum age in milliseconds of an ingress node's report. After it, the node counts as not reporting. */
 const maxReportAgeMs = 30_000;
@@ -30,21 +30,6 @@ interface Report {
   /** The state index of the routes that the node serves, or 0. */
   readonly routesIndex: number;
   readonly atMs: number;
-}
-
-/** Returns why a node may not receive the ingress's routes and keys, or undefined if it may. */
-export function ingressNodeDenial(
-  state: StateReader,
-  node: Node | undefined,
-): { readonly text: string; readonly reason?: ReasonCode } | undefined {
-  if (node?.Attributes?.[ingressNodeAttribute] !== 'true')
-    return { text: 'the node has not registered as an ingress node' };
-  const admitted = ingressSettingsRow(state).Settings.Nodes ?? [];
-  // A server has the keys anyway.
-  if (admitted.includes(node.ID) || serverIdOf(state, node) || admitsEveryIngressNode(state))
-    return undefined;
-  const text = `the node is not admitted as an ingress, which gets the keys of all sites: serai ingress configure -admit=${node.ID.slice(0, 8)}`;
-  return { text, reason: 'ingress-node-excluded' };
 }
 
 /** Returns the nodes that are up and should be serving the ingress. */

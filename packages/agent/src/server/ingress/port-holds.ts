@@ -10,7 +10,7 @@ import { holdAllocPort, type IngressPortRow, ingressPortKey, type StateReader } 
 import { lostCandidates } from '../services/backends.ts';
 import { ingressCanaries } from './canaries.ts';
 import type { IngressContext } from './context.ts';
-import { ingressNodeDenial } from './nodes.ts';
+import { ingressNodeDenial } from '../cluster/ingress-admission.ts';
 import { ingressRoutes } from './routes.ts';
 
 /**

@@ -28,7 +28,8 @@ import {
 } from './certificates.ts';
 import type { IngressContext } from './context.ts';
 import { unservedNodeRoutes } from './host-claims.ts';
-import { activeIngressNodes, ingressNodeDenial } from './nodes.ts';
+import { activeIngressNodes } from './nodes.ts';
+import { ingressNodeDenial } from '../cluster/ingress-admission.ts';
 import { ingressRouteHealth } from './route-health.ts';
 import { ingressRoutes } from './routes.ts';
 

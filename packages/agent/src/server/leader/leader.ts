@@ -36,7 +36,7 @@ import { MachineReconciler } from '../machines/reconciler.ts';
 import type { LiveNode, NodeKind } from '../nodes/heartbeats.ts';
 import { nodeDescriptions } from '../nodes/node-descriptions.ts';
 import { acceptsAllocs, changesPlacement, statusAfterMissedHeartbeat } from '../nodes/node-evaluations.ts';
-import { serverIdOf } from '../nodes/node-server.ts';
+import { serverIdOf } from '../cluster/node-server.ts';
 import { changeNodeStatus } from '../nodes/node-status.ts';
 import { NotificationService } from '../notify/notifier.ts';
 import type { Activity } from '../operations/context.ts';

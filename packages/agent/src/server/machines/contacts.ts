@@ -9,7 +9,7 @@ import {
   type MachineContact,
 } from '@serai/api';
 import { AppError, isSshDestination } from '#base';
-import { isPrivate } from '#config';
+import { placeOf, placesOf } from '#model';
 import { updateMachineContact } from '#state';
 import { serverEntries } from '../cluster/server-list.ts';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
@@ -74,7 +74,8 @@ export function contactEndpoints(context: MachineContext): readonly Endpoint[] {
 
 /** A login through a jump host shows no address, and one from a private network shows one that others may not reach. */
 function widerHost(seen: string, stored = ''): string {
-  return seen === '' || (isPrivate(seen) && stored !== '' && !isPrivate(stored)) ? stored : seen;
+  const isPublic = (host: string): boolean => host !== '' && placeOf(placesOf([], []), host) === 'internet';
+  return seen === '' || (isPublic(stored) && !isPublic(seen)) ? stored : seen;
 }
 
 function validated(contact: MachineContact): MachineContact {

@@ -3,7 +3,7 @@
 
 import { type Node, zeroTime } from '@serai/api';
 import { findCertSubject, type StateReader } from '#state';
-import { nodeOfServer, serverIdOf } from '../nodes/node-server.ts';
+import { nodeOfServer, serverIdOf } from '../cluster/node-server.ts';
 import type { MachineContext } from './context.ts';
 
 /** The records that belong to one machine. */

@@ -7,7 +7,7 @@ import { isHolderRevoked, type StateSnapshot } from '#state';
 import { storeReplicationSource } from '../acl/regions/replication-source.ts';
 import { cleanUpDeadServers } from '../cluster/dead-servers.ts';
 import { nodeDescriptions } from '../nodes/node-descriptions.ts';
-import { serverIdOf } from '../nodes/node-server.ts';
+import { serverIdOf } from '../cluster/node-server.ts';
 import type { MachineContext } from './context.ts';
 import { type Machine, machineId, machineOf, resettingServers } from './machine.ts';
 import { isServerMachineUp, pingNodes } from './probes.ts';

@@ -109,8 +109,11 @@ function policyOf(state: StateReader, Namespace: string, onNode: readonly AllocO
 const publicAddressesOf = ({ Attributes }: Node): string[] =>
   (Attributes?.[publicAddressesAttribute] ?? '').split(',', maxPublicAddresses).filter(isPlainAddress);
 
-function ingressesOf(state: StateReader): EgressView['Ingresses'] {
-  const ofRoutes = [...state.list('ingressHosts')].flatMap(({ Name }) => tcpPortOfHost(Name) ?? []);
+function ingressesOf(state: StateReader, serverPorts: readonly number[]): EgressView['Ingresses'] {
+  // A route can name a port that the ingress can't listen on, because a server has it.
+  const ofRoutes = [...state.list('ingressHosts')]
+    .flatMap(({ Name }) => tcpPortOfHost(Name) ?? [])
+    .filter((port) => !serverPorts.includes(port));
   return state.byIndex('nodes', 'ingress', 'yes').flatMap((node) => {
     const listed = (node.Attributes?.['serai.ingress.ports'] ?? '80,443').split(',', 2);
     const ports = [...listed.flatMap((text) => parsePortSpan(text)?.[0] ?? []), ...ofRoutes];
@@ -122,11 +125,11 @@ function ingressesOf(state: StateReader): EgressView['Ingresses'] {
 
 function machinesOf(
   state: StateReader,
-  { hosts }: ServerFacts,
+  { hosts, ports }: ServerFacts,
 ): Pick<EgressView, 'NodeAddresses' | 'Ingresses'> {
   const publics = [...state.nodes()].flatMap(publicAddressesOf);
   const addresses = new Set([...nodeAddresses(state).Addresses, ...publics, ...hosts.filter(isPlainAddress)]);
-  return { NodeAddresses: [...addresses].sort(), Ingresses: ingressesOf(state) };
+  return { NodeAddresses: [...addresses].sort(), Ingresses: ingressesOf(state, ports) };
 }
 
 /** Whether a node has an allocation with outbound rules, so that its view depends on other nodes and their allocations. */

@@ -148,10 +148,10 @@ test("a node's public addresses are not the internet, and the ingress is open th
   const Attributes = { 'serai.ingress': 'true', 'unique.network.public-addresses': '203.0.113.7,0.0.0.0/0' };
   state.write((tx) => {
     tx.put('nodes', { ...must(tx.node('n2'), 'node'), Attributes });
-    for (const Name of ['tcp:5432', 'shop.example.com'])
+    for (const Name of ['tcp:5432', 'tcp:4647', 'shop.example.com'])
       tx.put('ingressHosts', { Name, Namespace: 'blue', JobID: 'db', CreateIndex: 1, ModifyIndex: 1 });
   });
-  const { NodeAddresses, Ingresses } = egressView(state.snapshot, 'n1', noServers);
+  const { NodeAddresses, Ingresses } = egressView(state.snapshot, 'n1', { hosts: [], ports: [4647] });
   assert.deepEqual(
     NodeAddresses?.filter((each) => /^(203|0)\./.test(each)),
     ['203.0.113.7'],

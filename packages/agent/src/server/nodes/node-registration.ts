@@ -27,7 +27,7 @@ import { changesPlacement, nodeEvaluations, transitionNeedsEvaluation } from './
 import { renewedNodeIdentity } from './node-identity.ts';
 import { checkIntroduction } from './node-introduction.ts';
 import { nodeResponse } from './node-response.ts';
-import { serverIdOf } from './node-server.ts';
+import { serverIdOf } from '../cluster/node-server.ts';
 import { changeNodeStatus } from './node-status.ts';
 
 /** The `Subsystem` of node events about registration, heartbeats and eligibility. */

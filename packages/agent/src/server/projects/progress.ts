@@ -34,7 +34,7 @@ import {
   finalFailure,
   schedulerFailureText,
 } from '../evals/scheduling-status.ts';
-import { ingressNodeDenial } from '../ingress/nodes.ts';
+import { ingressNodeDenial } from '../cluster/ingress-admission.ts';
 import { hasRunningTask, mayStillRun } from '../nodes/lost-allocs.ts';
 
 import { awaitsVolume } from './volume-conflicts.ts';

@@ -5,7 +5,7 @@ import { type AgentFacts, type MachineStatus, type Node, seraiVersion } from '@s
 import { AppError } from '#base';
 import { serverEntries } from '../cluster/server-list.ts';
 import { isRebooting, type MachineRef } from '../core/reboot-turn.ts';
-import { ingressNodeDenial } from '../ingress/nodes.ts';
+import { ingressNodeDenial } from '../cluster/ingress-admission.ts';
 import { type Machine, machineId } from '../machines/machine.ts';
 import { maxConcurrentAgents, queryAgentAsServer } from '../posture/audit.ts';
 import type { RebootContext } from './context.ts';

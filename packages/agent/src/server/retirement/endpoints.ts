@@ -6,7 +6,7 @@ import { AppError } from '#base';
 import { quorumObstacle, rebootUnderWay } from '../cluster/sparing.ts';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
 import { queryMetaAt } from '../core/query.ts';
-import { ingressNodeDenial } from '../ingress/nodes.ts';
+import { ingressNodeDenial } from '../cluster/ingress-admission.ts';
 import { contactId } from '../machines/contacts.ts';
 import { listMachines, type Machine, machineId, matchingMachines } from '../machines/machine.ts';
 import { effectsOf, effectsOnWork, isRunning, onlyCopies } from '../machines/removal.ts';

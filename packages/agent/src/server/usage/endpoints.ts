@@ -21,7 +21,7 @@ import type { AccessGuard } from '../authz/guard.ts';
 import { type AskNodesContext, askNodes } from '../cluster/ask-nodes.ts';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
 import { namespaceOf } from '../core/query.ts';
-import { ingressNodeDenial } from '../ingress/nodes.ts';
+import { ingressNodeDenial } from '../cluster/ingress-admission.ts';
 import {
   addUsage,
   mergeGroupPoints,

@@ -15,7 +15,7 @@ import {
 } from '#ingress';
 import { isProjectJob, noIngressNodeWarning, notInEffect } from '#model';
 import { hasIngressService, ingressSettingsRow, type StateReader } from '#state';
-import { ingressNodeDenial } from '../../ingress/nodes.ts';
+import { ingressNodeDenial } from '../../cluster/ingress-admission.ts';
 import { ingressReviewScope } from '../ingress-previews.ts';
 import type { AdmissionInput, AdmissionRule } from '../rule.ts';
 

@@ -3,7 +3,7 @@
 
 import type { StateReader } from '#state';
 import { etcdCondition } from '../../cluster/leadership/self-check.ts';
-import { nodeOfServer, serverIdOf } from '../../nodes/node-server.ts';
+import { nodeOfServer, serverIdOf } from '../../cluster/node-server.ts';
 import { hasIntactSibling } from '../../volumes/replicas/replica-set.ts';
 import { labelOf, type Source, volumeSources } from '../../volumes/sources.ts';
 import type { DetailSource, Issue } from './issue.ts';

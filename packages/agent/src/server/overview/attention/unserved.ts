@@ -22,7 +22,7 @@ import {
   isTerminalDeployment,
   type StateReader,
 } from '#state';
-import { ingressNodeDenial } from '../../ingress/nodes.ts';
+import { ingressNodeDenial } from '../../cluster/ingress-admission.ts';
 import { offersFor } from '../../network/name-backends.ts';
 import { candidateOf } from '../../services/backends.ts';
 import { failingNodeChecks } from '../../services/service-instances.ts';

@@ -19,7 +19,7 @@ import { namespaceOf, queryMetaAt } from '../../core/query.ts';
 import { drainObstacles, drainShortages, hasReplica } from '../../drain/drain-plan.ts';
 import { isInterruptedByDrain } from '../../drain/start-first.ts';
 import { activeIngressNodes } from '../../ingress/nodes.ts';
-import { serverIdOf } from '../../nodes/node-server.ts';
+import { serverIdOf } from '../../cluster/node-server.ts';
 import type { OverviewContext } from '../context.ts';
 import { explainPlacementFailure } from '../placement/messages.ts';
 

@@ -21,13 +21,13 @@ import {
 } from '#ingress';
 import { ingressMeshIdentity } from '#mesh';
 import { type IngressCertificateRow, ingressSettingsRow, type StateReader, type WatchSet } from '#state';
+import { ingressNodeDenial } from '../cluster/ingress-admission.ts';
 import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
 import { digestOf, digestQuery, maxBlockMs, queryMetaAt } from '../core/query.ts';
 import { ingressPurpose } from '../keyring/sealed-fields.ts';
 import { issueMeshLeaf, meshTrust } from '../mesh/authority.ts';
 import { secureHosts, servedCertificate, withStoppedHosts } from './certificates.ts';
 import type { IngressContext } from './context.ts';
-import { ingressNodeDenial } from '../cluster/ingress-admission.ts';
 import { withRouteSecrets } from './passwords.ts';
 import { noteClosedRoutes } from './route-health.ts';
 import { ingressRoutes } from './routes.ts';

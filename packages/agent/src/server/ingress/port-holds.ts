@@ -7,10 +7,10 @@ import { AppError } from '#base';
 import { allIngressBackends } from '#ingress';
 import { isTerminal } from '#model';
 import { holdAllocPort, type IngressPortRow, ingressPortKey, type StateReader } from '#state';
+import { ingressNodeDenial } from '../cluster/ingress-admission.ts';
 import { lostCandidates } from '../services/backends.ts';
 import { ingressCanaries } from './canaries.ts';
 import type { IngressContext } from './context.ts';
-import { ingressNodeDenial } from '../cluster/ingress-admission.ts';
 import { ingressRoutes } from './routes.ts';
 
 /**

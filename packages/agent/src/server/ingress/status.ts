@@ -19,6 +19,7 @@ import {
 } from '#ingress';
 import { type IngressCertificateRow, ingressSettingsRow, type StateReader } from '#state';
 import type { AccessGuard } from '../authz/guard.ts';
+import { ingressNodeDenial } from '../cluster/ingress-admission.ts';
 import {
   orderBudgetFreeAtMs,
   type SecureHost,
@@ -29,7 +30,6 @@ import {
 import type { IngressContext } from './context.ts';
 import { unservedNodeRoutes } from './host-claims.ts';
 import { activeIngressNodes } from './nodes.ts';
-import { ingressNodeDenial } from '../cluster/ingress-admission.ts';
 import { ingressRouteHealth } from './route-health.ts';
 import { ingressRoutes } from './routes.ts';
 

@@ -20,6 +20,7 @@ import { replicateFromAuthoritativeRegion } from '../acl/regions/replication.ts'
 import { GitSourceSync } from '../apply/git-sync.ts';
 import { watchForSuccessor } from '../backup/target.ts';
 import { GossipKeyRotator } from '../cluster/gossip/key-rotation.ts';
+import { serverIdOf } from '../cluster/node-server.ts';
 import { makeInitialToken } from '../consul/acl/token-writes.ts';
 import { CatalogMirror } from '../consul/catalog-mirror.ts';
 import { isRebooting } from '../core/reboot-turn.ts';
@@ -36,7 +37,6 @@ import { MachineReconciler } from '../machines/reconciler.ts';
 import type { LiveNode, NodeKind } from '../nodes/heartbeats.ts';
 import { nodeDescriptions } from '../nodes/node-descriptions.ts';
 import { acceptsAllocs, changesPlacement, statusAfterMissedHeartbeat } from '../nodes/node-evaluations.ts';
-import { serverIdOf } from '../cluster/node-server.ts';
 import { changeNodeStatus } from '../nodes/node-status.ts';
 import { NotificationService } from '../notify/notifier.ts';
 import type { Activity } from '../operations/context.ts';

@@ -6,8 +6,8 @@ import { createServer } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { type Machine_CheckAddress, Machine_PingServer, make, type ReplyOf } from '@serai/api';
 import { joinHostPort, splitHostPort } from '#base';
-import { forgottenServers } from '../cluster/server-health.ts';
 import { serverIdOf } from '../cluster/node-server.ts';
+import { forgottenServers } from '../cluster/server-health.ts';
 import type { MachineContext } from './context.ts';
 import { dialFrom } from './dials.ts';
 

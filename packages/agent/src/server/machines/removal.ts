@@ -18,9 +18,9 @@ import {
   type StateReader,
   type Tx,
 } from '#state';
+import { ingressNodeDenial } from '../cluster/ingress-admission.ts';
 import type { Args, Reply } from '../core/endpoint.ts';
 import { type Stamp, stampFor } from '../core/stamp.ts';
-import { ingressNodeDenial } from '../cluster/ingress-admission.ts';
 import { purgeNodes } from '../nodes/node-status.ts';
 import { backupsOf, hasIntactSibling } from '../volumes/replicas/replica-set.ts';
 import { isPerNode, sourceOf } from '../volumes/sources.ts';

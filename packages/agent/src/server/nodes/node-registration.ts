@@ -14,6 +14,7 @@ import {
   type Tx,
   upsertNode,
 } from '#state';
+import { serverIdOf } from '../cluster/node-server.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../core/endpoint.ts';
 import { type Stamp, stampFor } from '../core/stamp.ts';
 import { isDifferentAgent, rejectDuplicateAgent } from './clients/duplicate-agent.ts';
@@ -27,7 +28,6 @@ import { changesPlacement, nodeEvaluations, transitionNeedsEvaluation } from './
 import { renewedNodeIdentity } from './node-identity.ts';
 import { checkIntroduction } from './node-introduction.ts';
 import { nodeResponse } from './node-response.ts';
-import { serverIdOf } from '../cluster/node-server.ts';
 import { changeNodeStatus } from './node-status.ts';
 
 /** The `Subsystem` of node events about registration, heartbeats and eligibility. */

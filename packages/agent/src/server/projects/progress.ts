@@ -27,6 +27,7 @@ import {
   type StateReader,
 } from '#state';
 import { dumpFailure, undoneLoad } from '../backup/dump-waits.ts';
+import { ingressNodeDenial } from '../cluster/ingress-admission.ts';
 import { withFailureCause } from '../deployments/failure-cause.ts';
 import {
   awaitsScheduler,
@@ -34,7 +35,6 @@ import {
   finalFailure,
   schedulerFailureText,
 } from '../evals/scheduling-status.ts';
-import { ingressNodeDenial } from '../cluster/ingress-admission.ts';
 import { hasRunningTask, mayStillRun } from '../nodes/lost-allocs.ts';
 
 import { awaitsVolume } from './volume-conflicts.ts';

@@ -3,9 +3,9 @@
 
 import { type AgentFacts, type MachineStatus, type Node, seraiVersion } from '@serai/api';
 import { AppError } from '#base';
+import { ingressNodeDenial } from '../cluster/ingress-admission.ts';
 import { serverEntries } from '../cluster/server-list.ts';
 import { isRebooting, type MachineRef } from '../core/reboot-turn.ts';
-import { ingressNodeDenial } from '../cluster/ingress-admission.ts';
 import { type Machine, machineId } from '../machines/machine.ts';
 import { maxConcurrentAgents, queryAgentAsServer } from '../posture/audit.ts';
 import type { RebootContext } from './context.ts';

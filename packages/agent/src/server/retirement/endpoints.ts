@@ -3,10 +3,10 @@
 
 import { Machine_PlanRemoval, type MachineRemovalPlan } from '@serai/api';
 import { AppError } from '#base';
+import { ingressNodeDenial } from '../cluster/ingress-admission.ts';
 import { quorumObstacle, rebootUnderWay } from '../cluster/sparing.ts';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
 import { queryMetaAt } from '../core/query.ts';
-import { ingressNodeDenial } from '../cluster/ingress-admission.ts';
 import { contactId } from '../machines/contacts.ts';
 import { listMachines, type Machine, machineId, matchingMachines } from '../machines/machine.ts';
 import { effectsOf, effectsOnWork, isRunning, onlyCopies } from '../machines/removal.ts';

@@ -20,8 +20,8 @@ import {
   variableKey,
 } from '#state';
 import { literalSecretPaths } from '#vault';
-import { type Machine, matchingMachines } from '../machines/machine.ts';
 import { nodeOfServer } from '../cluster/node-server.ts';
+import { type Machine, matchingMachines } from '../machines/machine.ts';
 import type { StolenContext } from './context.ts';
 
 /** Maximum number of a stolen machine's secrets that are listed. The rest is counted. */

@@ -19,9 +19,9 @@ import { AppError } from '#base';
 import type { AllocOutline, StateReader } from '#state';
 import type { AccessGuard } from '../authz/guard.ts';
 import { type AskNodesContext, askNodes } from '../cluster/ask-nodes.ts';
+import { ingressNodeDenial } from '../cluster/ingress-admission.ts';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
 import { namespaceOf } from '../core/query.ts';
-import { ingressNodeDenial } from '../cluster/ingress-admission.ts';
 import {
   addUsage,
   mergeGroupPoints,

@@ -14,12 +14,12 @@ import { type Move, simulateMoves } from '#scheduler';
 import type { StateSnapshot } from '#state';
 import { describeRoute, routesClosedBy } from '../../admission/ingress-previews.ts';
 import type { AccessGuard } from '../../authz/guard.ts';
+import { serverIdOf } from '../../cluster/node-server.ts';
 import { type Args, type Endpoint, endpoint } from '../../core/endpoint.ts';
 import { namespaceOf, queryMetaAt } from '../../core/query.ts';
 import { drainObstacles, drainShortages, hasReplica } from '../../drain/drain-plan.ts';
 import { isInterruptedByDrain } from '../../drain/start-first.ts';
 import { activeIngressNodes } from '../../ingress/nodes.ts';
-import { serverIdOf } from '../../cluster/node-server.ts';
 import type { OverviewContext } from '../context.ts';
 import { explainPlacementFailure } from '../placement/messages.ts';
 

@@ -12,11 +12,11 @@ import {
   type Tx,
 } from '#state';
 import type { ClusterContext } from '../../cluster/context.ts';
+import { nodeOfServer, serverIdOf } from '../../cluster/node-server.ts';
 import { maintenanceUnderWay, quorumObstacle } from '../../cluster/sparing.ts';
 import { type Args, type Endpoint, endpoint, type Reply } from '../../core/endpoint.ts';
 import { type Stamp, stampFor } from '../../core/stamp.ts';
 import { nodeDescriptions } from '../../nodes/node-descriptions.ts';
-import { nodeOfServer, serverIdOf } from '../../cluster/node-server.ts';
 import { changeNodeStatus } from '../../nodes/node-status.ts';
 import type { PkiContext } from '../context.ts';
 import { requirePki } from './require-pki.ts';

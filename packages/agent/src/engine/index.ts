@@ -12,7 +12,7 @@ export { BoltFile } from './etcd/database/bolt-file.ts';
 export { etcdDatabaseSnapshot, readEtcdDatabaseState } from './etcd/database/stored-state.ts';
 export * from './etcd/etcd-engine.ts';
 export { etcdPeerSocket, type PeerCertificate, type PeerMember } from './etcd/managed/etcd-arguments.ts';
-export { etcdInstallAdvice, installedEtcds, recordEtcd } from './etcd/managed/etcd-programs.ts';
+export { etcdMismatch, installedEtcds, recordEtcd } from './etcd/managed/etcd-programs.ts';
 export { etcdForMigration, prepareEtcd } from './etcd/managed/etcd-trial.ts';
 export type { EtcdVersions } from './etcd/managed/etcd-upgrade.ts';
 export { canJoin, type EtcdProgram, isNextVersion, planEtcdUpgrade } from './etcd/managed/etcd-version.ts';

@@ -11,6 +11,7 @@ import {
   type EtcdProgram,
   etcdForJoining,
   etcdForNewCluster,
+  memberMinors,
   minorOf,
   oldestEtcdVersion,
 } from './etcd-version.ts';
@@ -33,6 +34,10 @@ const hostRecord = 'host';
 /** How to get a usable etcd. */
 export const etcdInstallAdvice =
   "Install Serai's Debian or RPM package or its archive, which contain etcd, or set server.state.etcd_binary";
+
+/** Explains that none of a machine's etcd versions can join a cluster. */
+export const etcdMismatch = (versions: readonly string[], cluster: string): string =>
+  `the servers run etcd ${cluster}, and this machine has ${versions.join(' and ')}, but only ${memberMinors(cluster).join(' or ')} can join them. ${etcdInstallAdvice}`;
 
 /** @throws AppError `invalid` if the binary cannot be run or is too old */
 function inspect(path: string, isBundled: boolean): EtcdProgram {
@@ -99,11 +104,10 @@ export async function chooseEtcd(places: EtcdPlaces, cluster?: string): Promise<
     cluster === undefined
       ? (recordedEtcd(places) ?? etcdForNewCluster(installedEtcds(places)))
       : etcdForJoining(installedEtcds(places), cluster);
-  if (!chosen)
-    throw new AppError(
-      'invalid',
-      `the other servers run etcd ${cluster}, which is newer than this machine's. ${etcdInstallAdvice}`,
-    );
+  if (!chosen) {
+    const versions = installedEtcds(places).map(({ version }) => version);
+    throw new AppError('invalid', etcdMismatch(versions, cluster ?? ''));
+  }
   await recordEtcd(places, chosen);
   return chosen;
 }

@@ -72,7 +72,7 @@ export function etcdForMigration(
     const own = programs.map(({ version }) => version).join(' or ');
     throw new AppError(
       'invalid',
-      `it has etcd ${own}, and the joining server has none as new. ${etcdInstallAdvice}`,
+      `it has etcd ${own}, and the joining server needs the same minor version or the next. ${etcdInstallAdvice}`,
     );
   }
   return chosen;

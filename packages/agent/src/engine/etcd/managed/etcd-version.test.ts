@@ -60,7 +60,17 @@ test("a joining server takes the version that is closest to its cluster's", asyn
     ['3.6.1', '3.6.18'],
   ])
     assert.equal((await chooseEtcd(places, cluster)).version, own);
-  await assert.rejects(chooseEtcd(places, '3.7.0'), /run etcd 3\.7\.0, which is newer/);
+  await assert.rejects(chooseEtcd(places, '3.7.0'), /run etcd 3\.7\.0, .* only 3\.7 or 3\.8 can join/);
+});
+
+// A member with etcd 3.6.18 writes a log entry at which every member with 3.4.23 panics, also after a restart.
+test('a server whose etcd is two minor versions ahead can neither join nor cause a migration', async (t) => {
+  const { places } = machine(t, '3.6.18', []);
+  await assert.rejects(chooseEtcd(places, '3.4.23'), /has 3\.6\.18, but only 3\.4 or 3\.5 can join/);
+  assert.equal((await chooseEtcd(places, '3.5.16')).version, '3.6.18');
+
+  const debian = { path: 'etcd', version: '3.4.23', isBundled: false };
+  assert.equal(etcdForNewCluster([debian], ['3.6.18']), undefined);
 });
 
 test('etcd 3.3 is ignored beside a bundled version, and otherwise named as the problem', (t) => {
@@ -84,7 +94,10 @@ test('a first server chooses a version that the second one can join', (t) => {
 
 test('a migration is refused if the second server could not join, or if etcd does not start', async (t) => {
   const { places } = machine(t, undefined);
-  await assert.rejects(prepareEtcd(places, ['3.4.30'], systemClock), /the joining server has none as new/);
+  await assert.rejects(
+    prepareEtcd(places, ['3.4.30'], systemClock),
+    /the joining server needs the same minor/,
+  );
   await assert.rejects(prepareEtcd(places, bundled, systemClock), /etcd 3\.6\.18 .* does not start/);
 });
 

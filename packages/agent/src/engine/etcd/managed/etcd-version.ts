@@ -21,9 +21,19 @@ export const minorOf = (version: string): string => version.split('.').slice(0, 
 const compareMinors = (a: string, b: string): number => compareDottedVersions(minorOf(a), minorOf(b));
 const bundledFirst = (a: EtcdProgram, b: EtcdProgram): number => Number(b.isBundled) - Number(a.isBundled);
 
-/** Whether a server with these etcd versions can join a cluster. etcd rejects a member that is older than its cluster. */
+/** Returns the minor versions that a cluster's members may run. etcd rejects an older member, and a newer one crashes the others. */
+export function memberMinors(cluster: string): string[] {
+  const [major, minor] = minorOf(cluster).split('.').map(Number);
+  return [`${major}.${minor}`, `${major}.${Number(minor) + 1}`];
+}
+
+/** Whether a member may start a version, which must be at most one minor version ahead of its cluster. */
+export const isNextVersion = (cluster: string, version: string): boolean =>
+  memberMinors(cluster).includes(minorOf(version));
+
+/** Whether a server with these etcd versions can join a cluster. */
 export const canJoin = (versions: readonly string[], cluster: string): boolean =>
-  versions.some((version) => compareMinors(version, cluster) >= 0);
+  versions.some((version) => isNextVersion(cluster, version));
 
 /** Chooses the program that is closest to the version of the cluster that a server joins. */
 export function etcdForJoining(programs: readonly EtcdProgram[], cluster: string): EtcdProgram | undefined {
@@ -80,10 +90,4 @@ export function planEtcdUpgrade(servers: readonly EtcdOfServer[]): EtcdUpgradeSt
       steps.push({ name, from, to });
     }
   return steps;
-}
-
-/** Whether a member may start a version, which must be at most one minor version ahead of its cluster. */
-export function isNextVersion(cluster: string, version: string): boolean {
-  const [major, minor] = minorOf(cluster).split('.').map(Number);
-  return [`${major}.${minor}`, `${major}.${Number(minor) + 1}`].includes(minorOf(version));
 }

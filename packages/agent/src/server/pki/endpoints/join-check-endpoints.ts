@@ -4,7 +4,7 @@
 import { isIP } from 'node:net';
 import { Join_Advertise, Join_Check, Join_DialBack, Join_Turn } from '@serai/api';
 import { AppError, cidrContains, joinHostPort, parseCidr, parseIp, unmapIpText } from '#base';
-import { canJoin, etcdInstallAdvice } from '#engine';
+import { canJoin, etcdMismatch } from '#engine';
 import { localAddressTowards, type RpcContext } from '#rpc';
 import { liveCertSubjects } from '#state';
 import { noLeaderError } from '../../cluster/read-index.ts';
@@ -79,7 +79,7 @@ const ingressNotGrantedError = (): AppError =>
 /** Returns why a server with these etcd versions can't join servers that run another, or ''. */
 export function etcdVersionObstacle(running: string, versions: readonly string[]): string {
   if (running === '' || versions.length === 0 || canJoin(versions, running)) return '';
-  return `the servers run etcd ${running}, which is newer than this machine's. ${etcdInstallAdvice}`;
+  return etcdMismatch(versions, running);
 }
 
 /** Whether a string is an IP address, and not an unspecified, loopback, link-local or multicast one. */

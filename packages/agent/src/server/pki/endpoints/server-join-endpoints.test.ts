@@ -29,7 +29,8 @@ test('a server whose etcd is older than that of the cluster is rejected before i
   const joinWith = (EtcdVersions: string[]) =>
     rpc.call(ServerJoin_State, make(ServerJoin_State.request, { Region: 'global', Member, EtcdVersions }));
 
-  await assert.rejects(joinWith(['3.4.23', '3.5.26']), /run etcd 3\.6\.7, which is newer .*etcd_binary/);
+  await assert.rejects(joinWith(['3.4.23', '3.5.26']), /run etcd 3\.6\.7, .*etcd_binary/);
+  await assert.rejects(joinWith(['3.8.0']), /run etcd 3\.6\.7, .* only 3\.6 or 3\.7 can join/);
   assert.deepEqual(added.slice(), []);
   // An older patch release is enough.
   assert.equal((await joinWith(['3.5.26', '3.6.0'])).EtcdVersion, '3.6.7');

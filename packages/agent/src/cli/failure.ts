@@ -189,7 +189,7 @@ function savedAddressHint(error: unknown): string | undefined {
   const source = error.context['source'];
   if (typeof source !== 'string') return undefined;
   const fix = error.context['isRemote']
-    ? 'Check that the agent on that machine is running'
+    ? 'Check that the agent on that machine is running, or ask for a new invitation if all servers were replaced'
     : '"serai up" starts that agent again';
   return `The address is from ${source}. ${fix}; -address or NOMAD_ADDR names another.`;
 }

@@ -292,12 +292,12 @@ async function carryOut(
 
   const changes = changesOf(step, request);
   if (changes.length > 0) {
-    session.report(`restarting with ${changes.join(' ')}`, host);
     if (changes.includes('-ingress=true') && facts.agent?.nodeId)
       await cluster.admitIngress(facts.agent.nodeId);
-    await restartSafely(session, cluster, step, () =>
-      applySettings(step, changeableSettings(facts, request.flags)),
-    );
+    await restartSafely(session, cluster, step, () => {
+      session.report(`restarting with ${changes.join(' ')}`, host);
+      return applySettings(step, changeableSettings(facts, request.flags));
+    });
   }
 
   if (action === 'readdress') {

@@ -215,7 +215,7 @@ test('an upgrade waits for a server that has failed one health check', async () 
     const servers = [server('a'), server('b'), server('busy', { Healthy: health.shift() })];
     return { servers, nodes: [], ingresses: [], failureTolerance: 0 };
   };
-  const turn = awaitNext({ clock, signal: new AbortController().signal }, { members }, [
+  const turn = awaitNext({ clock, signal: new AbortController().signal, report: () => {} }, { members }, [
     machine('a', { server: 'a' }),
   ]);
   await clock.advance(10_000);

@@ -183,11 +183,14 @@ export async function upgradeMachines(
 
 /** Returns the machine whose turn it is, once the cluster can spare it. A busy server can fail a single health check. */
 export function awaitNext<Item extends Machine>(
-  session: Pick<Session, 'clock' | 'signal'>,
+  session: Pick<Session, 'clock' | 'signal' | 'report'>,
   cluster: Pick<Cluster, 'members'>,
   remaining: readonly Item[],
 ): Promise<{ readonly next: Item; readonly before: Members }> {
-  return retry(session, { everyMs: 2_000, forMs: quorumWaitMs, when: () => true }, async () => {
+  const onWait = (waits: number): void => {
+    if (waits === 0) session.report('Waiting until the servers can spare the next machine');
+  };
+  return retry(session, { everyMs: 2_000, forMs: quorumWaitMs, when: () => true, onWait }, async () => {
     const before = await cluster.members();
     // The leader may have changed.
     const [next] = inSafeOrder(remaining, before) as [Item];

@@ -506,6 +506,13 @@ test('a cluster created by serai up', async (t) => {
   await t.test("only the region's management token bootstraps the catalog, also after a reset", () =>
     bootstrap(cluster),
   );
+  await t.test('on the browser port, only a machine token bootstraps the ACLs', async () => {
+    const attempt = (token: string) => cluster.http('browser', 'PUT /v1/acl/bootstrap', token);
+    const other = await cluster.put<Token>('browser', '/v1/acl/token', { Type: 'management' });
+    assert.match((await attempt('00000000-0000-0000-0000-000000000001')).text, /denied|not found/);
+    assert.match((await attempt(other.SecretID)).text, /only a server's own machine/);
+    assert.equal((await attempt(cluster.root)).status, 200);
+  });
   await t.test('a catalog token is audited, and can run blocking queries while it is valid', () =>
     catalogToken(cluster),
   );

@@ -165,8 +165,9 @@ export class Pipeline {
     );
     try {
       if (exchange.browsers) requireToken(token, route);
-      if (exchange.browsers || exchange.tasks) denyBootstrap(route);
+      if (exchange.tasks) denyBootstrap(route);
       await this.#authenticate(credentials, route, audit);
+      if (exchange.browsers && !audit.identity.management) denyBootstrap(route);
       // The caller is anonymous: the region has no ACLs, or the token was not checked.
       if (exchange.tasks && audit.identity.accessorId === '') await this.#checkTask(token);
       this.#rates.ofToken(audit.identity, route.security.rate);

@@ -22,7 +22,8 @@ const publicKeys: ReadonlySet<string> = new Set(['well-known.keys', 'well-known.
 
 /**
  * Denies an ACL bootstrap request on HTTP ports that ask for no client certificate, such as the browser port. The
- * bootstrap ignores the request's token, so there anyone could win the race for it, also during a reset.
+ * bootstrap may need no token, so there anyone could win the race for it, also during a reset. A management token has
+ * nothing to win.
  * @throws AppError `denied`
  */
 export function denyBootstrap(route: { readonly name: string }): void {

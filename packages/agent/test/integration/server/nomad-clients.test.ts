@@ -9,7 +9,7 @@ import { frameError } from '#rpc';
 import { memoryServerOptions, mockJob, mockNode, seraiAttributes, TestCluster } from '#testing';
 import type { BackupContext } from '../../../src/server/backup/context.ts';
 import { NodeOrder } from '../../../src/server/backup/node-order.ts';
-import { nodeOfServer } from '../../../src/server/nodes/node-server.ts';
+import { nodeOfServer } from '../../../src/server/cluster/node-server.ts';
 
 /** Starts a cluster with one client of each kind, and an allocation on each. */
 async function mixedCluster(t: TestContext) {

@@ -6,6 +6,7 @@ import { AppError } from '#base';
 import type { CommandContext } from '../../command.ts';
 import type { Api } from '../../connection/api.ts';
 import { DrainMonitor, failingGroups } from '../../monitor/drain-monitor.ts';
+import { shortId } from '../../output/format.ts';
 import { drainWithVolumes, volumesToDrain } from '../backup/drain.ts';
 import { interrupted, soleRoles, stranded } from '../node/drain.ts';
 
@@ -30,7 +31,7 @@ export async function previewEvacuation(api: Api, nodeId: string): Promise<Evacu
   const following = volumes.flatMap(({ AllocIDs }) => AllocIDs ?? []);
   return {
     notes: [...moves, ...interrupted(impact), ...waits],
-    outages: [...soleRoles(impact), ...stranded(impact, following)],
+    outages: [...soleRoles(impact), ...stranded(impact, following, 'they go down, or hold up the removal')],
   };
 }
 
@@ -42,6 +43,7 @@ export async function evacuate(context: CommandContext, api: Api, plan: MachineR
   const { NodeID, Name, HasIngress } = plan;
   const Meta = { message: 'serai machine remove' };
   await drainWithVolumes(context, api, { NodeID, Deadline: 0, IgnoreSystemJobs: false, Meta });
+  await printBatchJobs(context, api, NodeID);
   await new DrainMonitor(api, context, { nodeId: NodeID, ignoreSystem: false }).follow();
 
   if (HasIngress) {
@@ -53,4 +55,16 @@ export async function evacuate(context: CommandContext, api: Api, plan: MachineR
     throw new AppError('conflict', `someone has changed the drain of ${Name}, so it was not removed`);
   if ((await volumesToDrain(api, NodeID)).length > 0)
     throw new AppError('conflict', `a volume has arrived on ${Name}: run this command again`);
+}
+
+/** A drain lets batch jobs finish. */
+async function printBatchJobs({ ui }: CommandContext, api: Api, id: string): Promise<void> {
+  const allocs = (await api.client.value(routes.nodes.allocations, { params: { id } })) ?? [];
+  const names = allocs
+    .filter(({ Job, ClientStatus }) => Job?.Type === 'batch' && ClientStatus === 'running')
+    .map(({ JobID, Namespace }) => `${JobID} (${Namespace})`);
+  if (names.length === 0) return;
+  ui.output(
+    `==> Waiting for the batch jobs ${[...new Set(names)].join(', ')}. "serai node drain -enable -force ${shortId(id)}" stops them`,
+  );
 }

@@ -102,7 +102,11 @@ function check(flags: FlagsOf<typeof command>, args: readonly string[]): void {
 }
 
 /** Names the allocations that a drain would stop although no other node has capacity for them. */
-export function stranded(impact: Impact | undefined, followingVolumes: readonly string[]): string[] {
+export function stranded(
+  impact: Impact | undefined,
+  followingVolumes: readonly string[],
+  fate = 'the drain takes them down, by its deadline at the latest',
+): string[] {
   const waiting = (impact?.Allocations ?? []).filter(
     ({ ID, Fate, Replicated }) => Fate === 'waits' && !Replicated && !followingVolumes.includes(ID),
   );
@@ -112,13 +116,7 @@ export function stranded(impact: Impact | undefined, followingVolumes: readonly 
   const hint = waiting.some(({ Why }) => Why.includes('volume'))
     ? ['To take their volumes along, add -move-volumes.']
     : [];
-  return lines.length === 0
-    ? []
-    : [
-        'No other node can run these, so the drain takes them down, by its deadline at the latest:',
-        ...new Set(lines),
-        ...hint,
-      ];
+  return lines.length === 0 ? [] : [`No other node can run these, so ${fate}:`, ...new Set(lines), ...hint];
 }
 
 /** Says what stays on the machine, and is lost while it is off. */

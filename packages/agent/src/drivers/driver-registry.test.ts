@@ -54,7 +54,8 @@ test('drivers without isolation are registered but disabled until a plugin block
     assert.equal(health, 'healthy');
     const confines = name === 'raw_exec' &&
       process.getuid?.() === 0 && { 'driver.raw_exec.confines': 'true' };
-    assert.deepEqual(attributes, { [`driver.${name}`]: '1', ...confines });
+    const bare = name === 'raw_exec' && { 'driver.raw_exec.no_cgroups': 'true' };
+    assert.deepEqual(attributes, { [`driver.${name}`]: '1', ...confines, ...bare });
   }
 });
 

@@ -89,7 +89,9 @@ export type Permission =
   /** Allowed for ACL managers and for callers that the object is assigned to. */
   | 'holder'
   /** Requires any capability on a namespace that uses the quota. */
-  | 'quota_user';
+  | 'quota_user'
+  /** Requires an ACL token, whatever its policies. */
+  | 'any_token';
 
 /** The ACL permissions that an RPC or HTTP route requires: a single one, or any or all of several. */
 export type Requirement =
@@ -108,6 +110,7 @@ const phrases: Partial<Readonly<Record<Permission, string>>> = {
   by_kind: 'what each kind of object needs to be listed',
   by_operation: 'what the kind of operation needs',
   holder: 'management, or being its holder',
+  any_token: 'any ACL token',
   quota_user: 'any capability on a namespace that has it',
 };
 

@@ -14,8 +14,8 @@ export const Machine_List = method('Machine.List', readsShared(allOf('node:read'
   reply: struct('MachineListResponse', { Machines: list(MachineStatus), ...queryMeta }),
 });
 
-/** RPC that lists the addresses at which a CLI may reach the servers. Any ACL token may call it. */
-export const Machine_ServerAddresses = method('Machine.ServerAddresses', here(readsShared('none')), {
+/** RPC that lists the addresses at which a CLI may reach the servers. */
+export const Machine_ServerAddresses = method('Machine.ServerAddresses', here(readsShared('any_token')), {
   request: GenericRequest,
   reply: struct('ServerAddressesResponse', { Servers: list(ServerAddresses), ...queryMeta }),
 });

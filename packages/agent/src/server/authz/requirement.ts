@@ -5,7 +5,7 @@ import type { Permission, Requirement } from '@serai/api';
 import type { Acl, Action, Coarse, NamespaceCapability } from '#acl';
 
 /** Permissions that depend on the object, which only the handler knows. */
-const byHandler = /^(node_pool:|variables:|by_kind$|by_operation$|holder$|quota_user$)/;
+const byHandler = /^(node_pool:|variables:|by_kind$|by_operation$|holder$|quota_user$|any_token$)/;
 
 /**
  * Whether an RPC method's declared ACL requirement includes a permission that depends on the requested object, so that

@@ -83,6 +83,7 @@ function actionFor(
   }
   if (right === 'holder') return { on: 'management' };
   if (right === 'quota_user') return { on: 'any-of-namespace', namespace };
+  if (right === 'any_token') throw new AppError('invalid', `${operation} is allowed for any ACL token`);
   if (right === 'by_operation')
     throw new AppError(
       'invalid',

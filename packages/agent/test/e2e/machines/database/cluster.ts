@@ -48,6 +48,8 @@ export class DatabaseCluster {
     const all = [...(isFull ? images() : []), patroniImage(patroni)];
     cluster.#startDocker = await startDocker(t, machines, all, { keepsData: isFull });
     await machines.shell('serai up -ingress; serai namespace apply shop');
+    // The writers are a deployer's tasks, which reach the ledger on the laptop only with a grant.
+    await machines.shell(`serai namespace egress -allow=${visitor.address}:8098 shop`);
     cluster.#operatorToken = (
       await machines.shell("serai acl token create -type=management -t '{{.SecretID}}'")
     ).trim();

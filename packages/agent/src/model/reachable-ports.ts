@@ -25,8 +25,8 @@ export function reachablePortsOf(alloc: Allocation): ReturnType<typeof hostPorts
   );
 }
 
-/** Returns the labels of the ports that a job's allocations occupy on their nodes' addresses, except loopback. */
-export function hostPortLabels({ TaskGroups }: Job): string[] {
+/** Returns the ports that a job's allocations occupy on their nodes' addresses, except loopback. A dynamic one has the value 0. */
+export function jobHostPorts({ TaskGroups }: Job): Port[] {
   return (TaskGroups ?? []).flatMap((group) => {
     const networks = [group.Networks, ...(group.Tasks ?? []).map(({ Resources }) => Resources?.Networks)];
     return networks
@@ -35,6 +35,6 @@ export function hostPortLabels({ TaskGroups }: Job): string[] {
         ...(ReservedPorts ?? []),
         ...(DynamicPorts ?? []).filter((port) => isPublished(port, group)),
       ])
-      .flatMap(({ Label, HostNetwork }) => (HostNetwork === 'loopback' ? [] : Label));
+      .filter(({ HostNetwork }) => HostNetwork !== 'loopback');
   });
 }

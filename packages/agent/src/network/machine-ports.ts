@@ -116,7 +116,8 @@ function limitOf({ address, port, isPublished }: Offer, facts: MachineFacts): Re
 function firewallReach(offer: Offer, verdict: PortVerdict | undefined, facts: MachineFacts): Reach {
   const { guards, listing } = facts;
   const isOpened = guards?.rules?.OpenPorts?.includes(offer.port) === true;
-  if (isOpened && (offer.isPublished || !verdict)) return open('opened with "serai network open"');
+  if (isOpened && (offer.isPublished || !verdict))
+    return open('opened with "serai network open", or by an upgrade');
   if (!listing) return open("the agent can't read the host's firewall, which may block it");
   if (!verdict) return open("no rule of the host's firewall blocks it");
 

@@ -256,7 +256,7 @@ const faults: Readonly<Record<string, Partial<ClusterFacts>>> = {
   },
   'tenant-network': { openNetworkJobs: ['dev/web'] },
   'deleted-references': { leftovers: [{ object: 'policy old', references: ['token c3a1b2d4'] }] },
-  'open-ports': { openPorts: [{ Namespace: 'dev', JobID: 'web', Labels: ['http'] }] },
+  'open-ports': { openPorts: [{ Namespace: 'dev', JobID: 'web', Labels: ['http'], Static: null }] },
   'ingress-reservation': { unreservedHosts: [{ Name: 'shop.example.com', Namespace: 'dev' }] },
   'quota-region': {
     namespaces: [make(Namespace, { Name: 'dev', Quota: 'q' })],

@@ -13,7 +13,13 @@ export const IncomingRules = struct('IncomingRules', {
 export interface IncomingRules extends Static<typeof IncomingRules> {}
 
 /** The ports of a job that are open to everyone, even if they are dynamic or a host's firewall blocks them. */
-export const OpenPorts = struct('OpenPorts', { Namespace: str, JobID: str, Labels: list(str) });
+export const OpenPorts = struct('OpenPorts', {
+  Namespace: str,
+  JobID: str,
+  Labels: list(str),
+  /** The numbers that the static ones had when they were opened. With another number, a port is not open. */
+  Static: list(struct('OpenStaticPort', { Label: str, Value: int })),
+});
 export interface OpenPorts extends Static<typeof OpenPorts> {}
 
 /** A request to open ports of a job, or to close them again. Without labels, it closes all. */

@@ -40,6 +40,7 @@ export class EgressFeed {
   #isUnsupported = false;
   #isFollowing = false;
   #hasAllocations = false;
+  readonly #exited = new Notifier();
 
   constructor(region: string, dependencies: EgressFeedDependencies) {
     this.egress = dependencies.egress;
@@ -74,6 +75,11 @@ export class EgressFeed {
     const support = await this.egress.support();
     if (support.rules && this.#hasAllocations) await this.follow();
     return support;
+  }
+
+  /** Reports the denials at once, because one of them may explain why a task has exited. */
+  noteExit(allocId: string): void {
+    if (this.egress.isRuled(allocId)) this.#exited.notify();
   }
 
   /** Resolves once the node has a namespace's rules as of `index`. If it has older ones, it waits only briefly. */
@@ -147,7 +153,10 @@ export class EgressFeed {
     const { rpc, clock, log } = this.#deps;
     for (let hasReported = false; ; ) {
       // New rules may allow what was reported.
-      await Notifier.anyWithin(hasReported ? [this.#answered] : [], denialsPeriodMs, { clock, signal });
+      await Notifier.anyWithin([this.#exited, ...(hasReported ? [this.#answered] : [])], denialsPeriodMs, {
+        clock,
+        signal,
+      });
       try {
         const Denials = await this.egress.denials();
         if (Denials.length === 0 && !hasReported) continue;

@@ -25,7 +25,9 @@ export function contactEndpoints(context: MachineContext): readonly Endpoint[] {
   const { store, writes, options } = context;
   return [
     endpoint(Machine_ServerAddresses, (_args, { guard }) => {
-      if (options.acl.enabled && guard.caller.kind !== 'token') guard.demand({ on: 'management' });
+      const isManager = guard.allows({ on: 'management' });
+      if (options.acl.enabled && !isManager && guard.caller.kind !== 'token')
+        guard.demand({ on: 'management' });
       const Servers = serverEntries(context)
         .toSorted((a, b) => Number(b.status === 'alive') - Number(a.status === 'alive'))
         .map(({ id, address: Address }) => {

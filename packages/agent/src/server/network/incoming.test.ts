@@ -52,6 +52,9 @@ test('the upgrade keeps the ports and ingress nodes that are in use, and only th
 
   await cluster.call(Network_OpenPorts, { JobID: 'old', Labels: ['web'], Open: false });
   assert.deepEqual((await rules())?.OpenPorts, [5432]);
+  await cluster.run(jobWithPorts('old', { ReservedPorts: [make(Port, { Label: 'db', Value: 5555 })] }));
+  assert.equal(cluster.live('old')[0]?.AllocatedResources?.Shared.Ports?.[0]?.Value, 5555);
+  assert.ok(!(await rules())?.OpenPorts?.includes(5555), 'a grant does not follow a label to another number');
   await assert.rejects(
     cluster.call(Network_OpenPorts, { JobID: 'new', Labels: ['wbe'], Open: true }),
     /which has: web$/,

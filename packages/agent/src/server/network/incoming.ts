@@ -9,20 +9,23 @@ import {
   Network_LimitAPI,
   Network_OpenPorts,
   nodeSupports,
+  type Port,
 } from '@serai/api';
 import { AppError, parseCidr, splitHostPort } from '#base';
-import { hostPortLabels } from '#model';
+import { jobHostPorts } from '#model';
 import { ApiGate } from '#network';
 import {
   apiAllowFrom,
+  closeJobPorts,
   currentSchemaVersion,
+  isPortOpen,
   limitApi,
   networkSettings,
+  openJobPorts,
   openPortLabels,
   portsInUse,
   type StateReader,
   schemaVersion,
-  setOpenPorts,
   type WatchSet,
 } from '#state';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
@@ -43,7 +46,7 @@ function incomingRules(state: StateReader, nodeId: string, watch: WatchSet): Inc
   if (hasGrants) watch.index('allocs', 'node', nodeId);
   const OpenPorts = (hasGrants ? state.allocsByNode(nodeId) : []).flatMap((alloc) => {
     const { job, ports } = portsInUse(alloc);
-    return ports.flatMap(({ label, port }) => (openPortLabels(state, job).includes(label) ? port : []));
+    return ports.flatMap((each) => (isPortOpen(state, job, each) ? each.port : []));
   });
   const allowed = apiAllowFrom(state);
   if (allowed.length > 0) watch.table('networkSettings');
@@ -98,11 +101,14 @@ function checkNetworks(networks: readonly string[]): void {
     );
 }
 
-function checkLabels(job: Job | undefined, labels: readonly string[]): void {
+/** @throws AppError unless the job has a port with each label */
+function portsWithLabels(job: Job | undefined, labels: readonly string[]): Port[] {
   if (!job) throw new AppError('not-found', 'job not found');
-  const known = hostPortLabels(job);
+  const ports = jobHostPorts(job);
+  const known = ports.map(({ Label }) => Label);
   if (labels.length === 0 || labels.some((label) => !known.includes(label)))
     throw new AppError('invalid', `name ports of job "${job.ID}", which has: ${known.join(', ') || 'none'}`);
+  return ports.filter(({ Label }) => labels.includes(Label));
 }
 
 /** Returns the RPC endpoints with which operators decide, and nodes learn, who may connect to the machines. */
@@ -123,15 +129,15 @@ export function incomingEndpoints(context: NetworkContext): readonly Endpoint[] 
       const labels = args.Labels ?? [];
       const { index } = await writes.write('open ports', (tx) => {
         requireUpgrade(tx);
+        if (args.Open)
+          return openJobPorts(tx, job, portsWithLabels(tx.job(job.Namespace, job.JobID), labels));
         const before = openPortLabels(tx, job);
-        if (args.Open) checkLabels(tx.job(job.Namespace, job.JobID), labels);
-        else if (before.length === 0 || labels.some((label) => !before.includes(label)))
+        if (before.length === 0 || labels.some((label) => !before.includes(label)))
           throw new AppError(
             'not-found',
             `the opened ports of job "${job.JobID}" are: ${before.join(', ') || 'none'}`,
           );
-        const kept = before.filter((label) => labels.length > 0 && !labels.includes(label));
-        setOpenPorts(tx, job, args.Open ? [...before, ...labels] : kept);
+        closeJobPorts(tx, job, labels);
       });
       return { Index: index, IgnoredBy: args.Open ? [] : olderNodes(store.snapshot()) };
     }),

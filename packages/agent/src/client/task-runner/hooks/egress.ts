@@ -71,6 +71,7 @@ export function egressSourceHook({
     },
     async whileRunning(context, run) {
       const { alloc, task, signal } = context;
+      signal.addEventListener('abort', () => outbound.noteExit(alloc.ID), { once: true });
       const attachment = ownAttachment(context);
       const known = egress.source(alloc.ID, task.Name);
       if (!['engine', 'host'].includes(attachment) || known?.cgroup) return;

@@ -49,6 +49,7 @@ test('each HTTP API operation is explained, or returns an error that says what t
     const { operation } = operationOfRoute(route);
     if (needsOf(route) === 'by_operation') assert.throws(() => needs(operation), /kind of operation/);
     else if (needsOf(route) === 'by_kind') assert.throws(() => needs(operation), /list operation/);
+    else if (needsOf(route) === 'any_token') assert.throws(() => needs(operation), /any ACL token/);
     else assert.notEqual(needs(`${operation} on node pool x`), undefined, operation);
   }
 });

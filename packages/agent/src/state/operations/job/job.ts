@@ -9,7 +9,7 @@ import type { Tx } from '../../tx.ts';
 import { endSessionsOfJob } from '../consul/session.ts';
 import { upsertDeployment } from '../deployment-row.ts';
 import { upsertEvals } from '../evaluation.ts';
-import { setOpenPorts } from '../incoming.ts';
+import { closeJobPorts } from '../incoming.ts';
 import { withHealthRules } from '../project/health-rules.ts';
 import { recordProjectVersion, withProjectHistory } from '../project/project.ts';
 import { deleteVolumeClaims } from '../volumes/host-volume.ts';
@@ -161,7 +161,7 @@ export function deleteJob(tx: Tx, input: DeleteJob): void {
   tx.delete('jobs', jobKey(namespace, jobId));
   tx.delete('jobSummaries', jobKey(namespace, jobId));
   tx.delete('projects', jobKey(namespace, jobId));
-  setOpenPorts(tx, { Namespace: namespace, JobID: jobId }, []);
+  closeJobPorts(tx, { Namespace: namespace, JobID: jobId });
   deleteScaling(tx, namespace, jobId);
   endSessionsOfJob(tx, namespace, jobId);
   forgetPeriodicLaunch(tx, job);

@@ -92,7 +92,7 @@ test("a failed delivery has the webhook's reason and Retry-After, but not its se
   };
   const notification = { ID: 'a', Region: 'global', CreateMs: 0, Alerts: [] };
   await assert.rejects(sendNotification(receiver, notification, { clock: systemClock, signal: t.signal }), {
-    message: 'HTTP status 429: slow down on [redacted]',
+    message: 'HTTP status 429: slow down on [redacted]?wait=[redacted]',
     retryAfterMs: 120_000,
     isPermanent: false,
   });

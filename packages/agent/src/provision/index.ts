@@ -6,7 +6,7 @@ export { addMachines } from './add.ts';
 export { findBreaks } from './breaks.ts';
 export type { Cluster, Machine, Members, Session } from './dependencies.ts';
 export { forEachMachine, inspect } from './inspect.ts';
-export { isSameMachine, resetMachine } from './remove.ts';
+export { isSameMachine, resetMachine, resetProblem } from './remove.ts';
 export { SshHost } from './ssh.ts';
 export { planUpgrade, upgradeMachines } from './upgrade.ts';
 export { releaseOf } from './versions.ts';

@@ -9,7 +9,7 @@ import { membershipProblems, problemsOf } from './add.ts';
 import { chooseAddress, privateNetworkWarnings, targetsOf } from './addresses.ts';
 import type { Machine, Members } from './dependencies.ts';
 import { installProblems, parseFacts } from './facts.ts';
-import { isSameMachine } from './remove.ts';
+import { isSameMachine, resetProblem } from './remove.ts';
 import { SshHost } from './ssh.ts';
 import { awaitNext, baselineOf, cutOffProblems, inSafeOrder, quorumProblems, regression } from './upgrade.ts';
 import { canServerGoBack, joinVersionProblems, versionProblems } from './versions.ts';
@@ -295,4 +295,9 @@ test('a server goes back only while one of the servers has not announced the nex
   assert.ok(canServerGoBack('0.6.0', ['0.7.0', '0.7.0', '0.6.0']));
   assert.ok(canServerGoBack('0.7.0', ['0.7.1', '0.7.1', '0.7.1']));
   assert.ok(!canServerGoBack('0.6.0', ['0.7.0', '0.7.0', '0.7.0']));
+});
+
+test('a machine is not cleared with a release whose reset leaves credentials', () => {
+  assert.match(resetProblem(machine('m1', { package: 'installed 0.6.0' })) ?? '', /would leave credentials/);
+  assert.equal(resetProblem(machine('m1', { package: 'installed 0.7.0' })), undefined);
 });

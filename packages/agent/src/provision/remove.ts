@@ -2,7 +2,7 @@
 // The part of a machine's removal that happens on the machine.
 
 import type { MachineRemovalPlan } from '@serai/api';
-import { shellQuote } from '#base';
+import { compareDottedVersions, shellQuote } from '#base';
 import type { Machine } from './dependencies.ts';
 import { runDetached } from './detached.ts';
 import type { HostFacts } from './facts.ts';
@@ -18,6 +18,18 @@ export function isSameMachine(
   if (agent?.nodeId) return agent.nodeId === NodeID;
   // An earlier run has deleted its identity.
   return !agent?.pid && version !== '' && hostname === Name;
+}
+
+/** The first release whose "serai reset" deletes the credentials of the machine's CLI. */
+const firstRemovableVersion = '0.7.0';
+
+/** Returns why `resetMachine` can't clear a machine. Pure. */
+export function resetProblem({ host, facts }: Machine): string | undefined {
+  if (!facts.hasSystemd)
+    return `${host.name} does not run systemd. Drain the machine, and run "serai reset" there`;
+  const version = facts.version || facts.agent?.runningVersion;
+  if (!version || compareDottedVersions(version, firstRemovableVersion) >= 0) return undefined;
+  return `${host.name} has Serai ${version}, which would leave credentials on its disk. Install the current package there, and run this command again`;
 }
 
 /**

@@ -3,7 +3,15 @@
 
 import type { ChildProcess } from 'node:child_process';
 import { lookup } from 'node:dns/promises';
-import { AppError, isSshDestination, type ProgramResult, runProgram, type Secret, UsageError } from '#base';
+import {
+  AppError,
+  isSshDestination,
+  type ProgramResult,
+  runProgram,
+  type Secret,
+  shellQuote,
+  UsageError,
+} from '#base';
 import { isLoopback } from '#config';
 
 /** Time in milliseconds after which a script counts as hung, unless its caller sets another. It allows for ssh's prompts. */
@@ -135,7 +143,8 @@ export class SshHost implements RemoteHost {
     const { env, signal } = this.#settings;
     const { input = '', timeoutMs = scriptTimeoutMs } = options;
     const password = this.#password ? `${this.#password.reveal()}\n` : '';
-    const command = this.#sudo + loginShellCommand(`${preamble}\n${script}`);
+    // sudo gets the decoded script, so that its log shows what ran.
+    const command = loginShellCommand(`exec ${this.#sudo}sh -c ${shellQuote(`${preamble}\n${script}`)}`);
 
     // sudo-rs discards what it reads beyond the password, so the input waits until the script runs.
     const afterStart = Promise.withResolvers<typeof input>();

@@ -7,6 +7,7 @@ import {
   type Allocation,
   Ingress_GetNodeAddresses,
   make,
+  Network_GetEgress,
   type Node,
   Node_EmitEvents,
   Node_GetClientAllocs,
@@ -104,6 +105,9 @@ export class FakeNodeServer {
       .on(Ingress_GetNodeAddresses, async ({ Digest }, options) => {
         while (Digest !== '') await this.#nextChange(options?.signal);
         return make(Ingress_GetNodeAddresses.reply, { Digest: 'no nodes' });
+      })
+      .on(Network_GetEgress, () => {
+        throw new AppError('unsupported', "rpc: can't find method Network.GetEgress");
       })
       .on(Alloc_GetAlloc, ({ AllocID }) =>
         make(Alloc_GetAlloc.reply, { Alloc: this.#allocs.get(AllocID) ?? null, Index: this.#index }),

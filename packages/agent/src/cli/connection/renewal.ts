@@ -21,6 +21,7 @@ import {
 import type { Ui } from '../terminal.ts';
 import { retryDuringCaChange } from './ca-change-retry.ts';
 import { NodeTransport } from './node-transport.ts';
+import { isUnknownAuthority } from './tls-error.ts';
 import { transportTls } from './tls-files.ts';
 
 /** Remaining lifetime in milliseconds below which a failed renewal prints a warning. */
@@ -60,11 +61,14 @@ export async function renewContext(
       throw new AppError(
         'unavailable',
         `the certificate of ${where} has expired and could not be replaced: ${message}; try again`,
+        { context: { mayTryOthers: true } },
       );
     if (leftMs <= 0) {
+      const handshakeCode = (AppError.from(error).cause as NodeJS.ErrnoException | undefined)?.code ?? '';
       throw new AppError(
         'denied',
         `the certificate of ${where} has expired and could not be replaced: ${message}; ${fix}`,
+        { context: { mayTryOthers: isUnknownAuthority(handshakeCode) } },
       );
     }
     if (leftMs < warnBelowMs)

@@ -209,3 +209,12 @@ test('a server whose machine has become a client, or part of another cluster, is
   failures.set(first, 'UNABLE_TO_VERIFY_LEAF_SIGNATURE').set(second, 'ERR_TLS_CERT_ALTNAME_INVALID');
   assert.equal(await (await command()({ ...get, method: 'PUT' })).text(), third);
 });
+
+test('a server that could not replace an expired certificate is passed over', async (t) => {
+  const { directory, clock, ui, to, command } = await cluster(t);
+  await command()(get);
+  const expired = new AppError('denied', 'could not be replaced', { context: { mayTryOthers: true } });
+  const renewing = (address: string) => (address === first ? () => Promise.reject(expired) : to(address));
+  const send = withServerFailover({ address: first, directory }, renewing, { clock, ui });
+  assert.equal(await (await send({ ...get, method: 'PUT' })).text(), second);
+});

@@ -177,6 +177,8 @@ const codeOf = (error: unknown): string => String(AppError.from(error).context?.
 
 /** Whether the server is unreachable and the request had no effect there. */
 function canResend({ method }: ApiRequest, error: unknown): boolean {
+  // The renewal of an expired certificate has failed, which comes before the request.
+  if (AppError.from(error).context['mayTryOthers'] === true) return true;
   // An open connection to a machine that dies fails with the same codes, after the request may have arrived.
   const { syscall } = (AppError.from(error).cause ?? {}) as { readonly syscall?: string };
   const wasConnected = syscall === 'read' || syscall === 'write';

@@ -13,6 +13,7 @@ import { tarEnd, tarHeader } from '#base';
 import { BlobFiles } from '#images';
 import { putImageBlob } from '#state';
 import { TestCluster } from '#testing';
+import { layerObstacle } from './copies.ts';
 import { commitImage } from './push.ts';
 
 async function start(t: TestContext) {
@@ -44,7 +45,7 @@ async function start(t: TestContext) {
     return (await commitImage(context, make(Image_Commit.request, { Name: 'web', ID, Prefer }), signal))
       .image;
   };
-  return { files, push, stored: await push({}) };
+  return { cluster, files, push, stored: await push({}) };
 }
 
 test('a commit keeps the preferred image and its blobs if only file times differ', async (t) => {
@@ -76,4 +77,17 @@ test('builds of the same files that no job has yet become one image, also at the
     const ids = [...(await Promise.all([1_000, 2_000, 3_000].map(build))), await build(4_000)];
     assert.equal(new Set(ids).size, 1);
   }
+});
+
+test('a server is not removed until another has all layers', async (t) => {
+  const { cluster, push } = await start(t);
+  const { context } = cluster.server;
+  const obstacle = (leavingId: string) => layerObstacle(context, leavingId, t.signal);
+  await push({});
+  assert.equal(await obstacle('other'), '');
+  assert.match(await obstacle(context.options.serverId), /no other server has all layers/);
+
+  const row = { Namespace: 'default', Digest: `sha256:${'0'.repeat(64)}`, SizeBytes: 1 };
+  await context.writes.write('test', (tx) => putImageBlob(tx, { ...row, UploadTime: cluster.clock.nowNs() }));
+  assert.match(await obstacle('other'), /no running server has it/);
 });

@@ -29,7 +29,7 @@ import { receiveUpload } from '../core/upload.ts';
 import type { ImageContext } from './context.ts';
 
 /** Timeout in milliseconds for another server to copy a pushed image. A push fails unless a majority is in time. */
-const imageCopyTimeoutMs = 30 * 60_000;
+export const imageCopyTimeoutMs = 30 * 60_000;
 /** A push is compared with the preferred image, the one with its name, and one that takes that name meanwhile. */
 const candidatesPerPush = 3;
 

@@ -7,6 +7,8 @@ import { ingressNodeDenial } from '../cluster/ingress-admission.ts';
 import { quorumObstacle, rebootUnderWay } from '../cluster/sparing.ts';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
 import { queryMetaAt } from '../core/query.ts';
+import type { ImageContext } from '../images/context.ts';
+import { layerObstacle } from '../images/copies.ts';
 import { contactId } from '../machines/contacts.ts';
 import { listMachines, type Machine, machineId, matchingMachines } from '../machines/machine.ts';
 import { effectsOf, effectsOnWork, isRunning, onlyCopies } from '../machines/removal.ts';
@@ -15,8 +17,10 @@ import type { RebootContext } from '../reboot/context.ts';
 /** Maximum number of IDs that the error about an ambiguous name lists. */
 const maxListedIds = 16;
 
+type RetirementContext = RebootContext & ImageContext;
+
 /** Returns the RPC endpoint that plans a machine's removal. */
-export function retirementEndpoints(context: RebootContext): readonly Endpoint[] {
+export function retirementEndpoints(context: RetirementContext): readonly Endpoint[] {
   return [
     endpoint(Machine_PlanRemoval, async (args, { signal }) => ({
       Plan: await planRemoval(context, args.Machine, signal),
@@ -26,7 +30,7 @@ export function retirementEndpoints(context: RebootContext): readonly Endpoint[]
 }
 
 async function planRemoval(
-  context: RebootContext,
+  context: RetirementContext,
   input: string,
   signal: AbortSignal,
 ): Promise<MachineRemovalPlan> {
@@ -55,7 +59,7 @@ async function planRemoval(
 
 /** Finds a member, or else the machine that was removed last under that name, so that its disk can be cleared. */
 function findMachine(
-  context: RebootContext,
+  context: RetirementContext,
   input: string,
 ): { readonly machine: Machine; readonly isMember: boolean } {
   const state = context.store.snapshot();
@@ -94,7 +98,7 @@ function findMachine(
 }
 
 async function obstacleOf(
-  context: RebootContext,
+  context: RetirementContext,
   { serverId = '' }: Machine,
   signal: AbortSignal,
 ): Promise<string> {
@@ -102,6 +106,7 @@ async function obstacleOf(
     return 'it is the only server. Add another first, or end the cluster with "serai reset" there';
   return (
     rebootUnderWay(context.store.snapshot()) ||
-    (await quorumObstacle(context, serverId ? [serverId] : [], signal))
+    (await quorumObstacle(context, serverId ? [serverId] : [], signal)) ||
+    (serverId && (await layerObstacle(context, serverId, signal)))
   );
 }

@@ -180,6 +180,7 @@ const ours = new Set([
   'PUT /v1/ingress/renew/:x',
   'PUT /v1/ingress/settings',
   'GET /v1/network/status',
+  'GET /v1/network/denials/:x',
   'GET /v1/network/explain/:x',
   'GET /v1/network/ports',
   'POST /v1/network/api-limit',

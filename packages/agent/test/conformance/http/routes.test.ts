@@ -101,6 +101,7 @@ const valid: Readonly<Record<string, { readonly query?: string; readonly body?: 
   'network.configure': { body: { RotateKeys: true } },
   'network.open-ports': { body: { Labels: ['http'], Open: true } },
   'network.limit-api': { body: { AllowFrom: [] } },
+  'machine.set-contacts': { body: { Contacts: [] } },
   'network.explain': { query: 'target=db' },
   'client.alloc-container': { query: 'task=web&attach=true' },
   'client.alloc-port-forward': { query: 'task=web&port=80' },

@@ -67,7 +67,8 @@ function allBut(missing: ReadonlySet<string>): string {
 
 /** Returns the minimal sets of permissions whose absence fails the requirement. */
 function gaps(requirement: Requirement): string[][] {
-  if (typeof requirement === 'string') return requirement === 'none' ? [] : [[requirement]];
+  if (typeof requirement === 'string')
+    return ['none', 'any_token'].includes(requirement) ? [] : [[requirement]];
   if ('allOf' in requirement) return requirement.allOf.flatMap(gaps);
   const [first = [], ...rest] = requirement.anyOf.map(gaps);
   return rest.reduce((known, more) => known.flatMap((a) => more.map((b) => [...a, ...b])), first);

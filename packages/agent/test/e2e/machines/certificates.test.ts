@@ -106,7 +106,10 @@ test('sites get trusted certificates through a DNS provider, a wildcard and port
     assert.equal(code, 0, stdout + stderr);
   };
   const [ca] = await Promise.all([startCa(server), up('-ingress')]);
-  const [red, blue] = await Promise.all([meshTenant(server, 'red'), meshTenant(server, 'blue')]);
+  const [red, blue] = await Promise.all([
+    meshTenant(server, 'red', 'photos.example.com'),
+    meshTenant(server, 'blue', 'shop.example.net'),
+  ]);
 
   const step = (title: string, work: () => Promise<void>) =>
     t.test(title, () =>

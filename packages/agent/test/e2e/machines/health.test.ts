@@ -49,7 +49,10 @@ test('a cluster reports its problems, spreads its jobs and outlasts an agent', {
   writeFileSync(join(dropIns, 'heartbeats.hcl'), 'server { min_heartbeat_ttl = "1s" }\n');
   const requests = startReceiver(server);
   await server.ok(['up', '-ingress', ...server.place()]);
-  const [red, blue] = await Promise.all([meshTenant(server, 'red'), meshTenant(server, 'blue')]);
+  const [red, blue] = await Promise.all([
+    meshTenant(server, 'red'),
+    meshTenant(server, 'blue', 'blue.internal'),
+  ]);
   const issues = async (kind: string) => {
     const { Items }: Attention = JSON.parse(await server.ok(['attention', '-json']));
     return (Items ?? []).filter(({ Kind }) => Kind === kind);

@@ -76,13 +76,11 @@ test('a join that cannot work changes nothing and works after the fix, at addres
     router,
     `iptables -A FORWARD -d 240.0.0.2 -p tcp --dport 4648 -j DROP
      iptables -A FORWARD -d 240.0.0.2 -p udp -j DROP
-     iptables -A FORWARD -d 240.0.0.1 -p tcp --dport 4650 -j REJECT
      iptables -A FORWARD -s 172.31.17.3 -j DROP`,
   );
   const [blocked, silent] = await Promise.all([failure(m2), failure(m3)]);
   assert.match(blocked, /server cannot reach TCP port 4648 \(gossip\) of this machine at 240.0.0.2/);
   assert.match(blocked, /WARNING: .* UDP port 4648 \(gossip\), UDP port 4651 \(cluster network\) of/);
-  assert.match(blocked, /cannot reach TCP port 4650 \(etcd\) of the server 240.0.0.1/);
   assert.match(silent, /240.0.0.1:4647 does not respond/);
   assert.deepEqual([existsSync(m2.data), existsSync(m3.data)], [false, false]);
   assert.deepEqual(await state(), before);
@@ -102,8 +100,14 @@ test('a join that cannot work changes nothing and works after the fix, at addres
   const joined = await ok(m2, ...command);
   assert.match(joined, /Docker does not respond.*it will advertise 240.0.0.1/s);
   assert.doesNotMatch(joined, /cannot reach/);
-  await configure(router, 'iptables -A FORWARD -d 172.31.17.3 -m conntrack --ctstate NEW -j DROP');
-  assert.match(await failure(m3), /TCP port 4650 \(etcd\) of this machine at 240.0.0.3.*through the NAT/);
+  await configure(
+    router,
+    `iptables -A FORWARD -d 172.31.17.3 -m conntrack --ctstate NEW -j DROP
+     iptables -A FORWARD -s 172.31.17.3 -d 240.0.0.1 -p tcp --dport 4650 -j REJECT`,
+  );
+  const behindNat = await failure(m3);
+  assert.match(behindNat, /TCP port 4650 \(etcd\) of this machine at 240.0.0.3.*through the NAT/);
+  assert.match(behindNat, /cannot reach TCP port 4650 \(etcd\) of the server 240.0.0.1/);
   await configure(router, 'iptables -F FORWARD');
   assert.match(await ok(m3, ...command), /behind NAT: .* 240.0.0.3/);
   await untilVoters(m1, '240.0.0.');

@@ -120,7 +120,7 @@ test('jobs are served from their Traefik tags, with their logins', {
     await t.test("a tenant can't publish below another namespace's host", () =>
       assert.rejects(
         blue.run([published('new.web.red.test')]),
-        /is below web\.red\.test, which another namespace publishes/,
+        /new\.web\.red\.test is reserved for another namespace/,
       ),
     );
     await t.test('a tenant sees its certificates, but not their keys', async () => {

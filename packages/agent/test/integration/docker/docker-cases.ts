@@ -200,7 +200,7 @@ test('a container reports its address in its network', async (t) => {
     [shop, { ...shop, ...six }, { network_mode: 'none' }, {}, six].map(networkOf),
   );
   for (const [index, expected] of [
-    /^{"address":"10\.5\.0\.\d","advertised":true,"ports":{}}$/,
+    /^{"address":"10\.5\.0\.\d","advertised":true,"ports":{},"link":/,
     /^{"address":"fd00:5::\d","advertised":true/,
     /the container has no address of its own/,
     /^{"address":"172\.[\d.]+","advertised":false/,

@@ -229,6 +229,10 @@ for (const [name, { run, enable, allowPartner, disable }] of Object.entries(obey
     assert.deepEqual(await reached(group, containerPort), [containerPort]);
     assert.equal((await conditions(networks)).has('published-ports'), false);
 
+    await networks.firewall.setIncoming(incoming([8081]));
+    assert.match((await conditions(networks)).get('published-ports')?.what ?? '', /port 8081 in spite of/);
+    await networks.firewall.setIncoming(incoming());
+
     const [closed] = await networks.firewall.closedPorts([8080]);
     assert.ok(closed);
     shell(`${openCommand(closed.by, 8080, 'tcp')}\n${allowPartner}`);
@@ -238,8 +242,6 @@ for (const [name, { run, enable, allowPartner, disable }] of Object.entries(obey
     assert.deepEqual(await from(lanNeighbour, groupPort), [], 'a denied source stays out of an open port');
 
     await networks.firewall.setIncoming(incoming([8081]));
-    if (name === 'ufw')
-      assert.match((await conditions(networks)).get('published-ports')?.what ?? '', /port 8081 in spite of/);
     assert.deepEqual(await from('192.0.2.2', ...both), both);
   });
 

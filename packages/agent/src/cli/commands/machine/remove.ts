@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import { ApiError, hasApiReason, type MachineRemovalPlan, routes, unlessStatus } from '@serai/api';
 import { AppError, retry, UsageError } from '#base';
-import { isSameMachine, type Machine, resetMachine } from '#provision';
+import { isSameMachine, type Machine, resetMachine, resetProblem } from '#provision';
 import { type CommandContext, defineCommand, type FlagsOf, incompleteExitCode } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { type Api, connect } from '../../connection/api.ts';
@@ -110,16 +110,22 @@ function verified(
 ): Machine | undefined {
   const { host, facts } = machine;
   const isSame = isSameMachine(facts, plan);
-  if (isSame && plan.State === 'down' && plan.OnlyCopies?.length && facts.agent)
+  const { agent } = facts;
+  const without = `"serai node remove ${plan.ID.slice(0, 8)}"`;
+  if (isSame && plan.State === 'down' && plan.OnlyCopies?.length && agent)
     throw refusal(
       plan,
-      `its agent is down, so its volumes can't move: ${plan.OnlyCopies.join(', ')}. Start it with "serai machine add ${host.name}", or go on without them with "serai node remove ${plan.ID.slice(0, 8)}"`,
+      `its agent is down, so its volumes can't move: ${plan.OnlyCopies.join(', ')}. Start it with "serai machine add ${host.name}", or go on without them with ${without}`,
     );
-  if (isSame && facts.hasSystemd) return machine;
+  // It may only be restarting, and its tasks still serve.
+  if (isSame && plan.State === 'down' && agent && !agent.isStopped)
+    throw refusal(
+      plan,
+      `its agent does not respond, but was not stopped, so it can't be drained. Try again, or first run ${without}`,
+    );
 
-  const problem = isSame
-    ? `${host.name} does not run systemd. Drain the machine, and run "serai reset" there`
-    : `${host.name} is another machine, or was reinstalled`;
+  const problem = isSame ? resetProblem(machine) : `${host.name} is another machine, or was reinstalled`;
+  if (problem === undefined) return machine;
   if (plan.State === 'running' || flags.has('ssh')) throw refusal(plan, problem);
   context.ui.warn(`==> ${problem}`);
   return undefined;

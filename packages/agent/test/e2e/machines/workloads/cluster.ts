@@ -75,8 +75,9 @@ export class ReleaseCluster {
   }
 
   async #join(name: string, role: 'server' | 'client'): Promise<void> {
+    const admission = this.#installed.get('m1') === 'current' ? '-ingress' : '';
     const token = /^serai-1-\S+$/m.exec(
-      await this.#on('m1', `serai join-token create -ingress -role=${role}`),
+      await this.#on('m1', `serai join-token create ${admission} -role=${role}`),
     );
     await this.#on(name, `serai join ${role === 'server' ? '-server' : ''} -ingress ${token?.[0]}@10.0.0.1`);
   }

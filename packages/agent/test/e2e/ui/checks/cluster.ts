@@ -149,7 +149,7 @@ export const clusterChecks: readonly UiCheck[] = [
       assert.ok((await menu.locator('a:visible, summary').count()) <= 12, "a new cluster's menu is short");
       await menu.getByText('More').click();
       await menu.getByRole('link', { name: 'Certificates' }).click();
-      await page.getByRole('row', { name: /CLI valid/ }).waitFor();
+      await page.getByRole('row', { name: /server valid/ }).waitFor();
       await assertAccessible(page, 'certificates');
       await visit(page, 'machines/join');
       await page.getByRole('button', { name: 'Create a join token' }).click();

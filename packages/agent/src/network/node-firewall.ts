@@ -44,6 +44,14 @@ const StoredUse = struct('host network use', {
 /** What an allocation without a group network uses of the node's addresses. */
 export interface HostNetworkUse extends Static<typeof StoredUse> {}
 
+type UsedPort = NonNullable<HostNetworkUse['ports']>[number];
+
+const beyondLoopback = ({ ports }: HostNetworkUse): UsedPort[] =>
+  (ports ?? []).filter(({ hostAddress }) => isIP(hostAddress) !== 0 && !isLoopback(hostAddress));
+
+const isSamePort = (a: NodePort) => (b: NodePort) =>
+  a.hostPort === b.hostPort && a.hostAddress === b.hostAddress;
+
 /** The backend ports and the dynamic ports by allocation, and what the servers have sent last. */
 const StoredGuards = struct('guarded ports', {
   ports: map(list(int)),
@@ -190,7 +198,7 @@ export class NodeFirewall {
    * @throws AppError if the allow list can't be applied
    */
   async admit(use: HostNetworkUse, { isRestored }: { readonly isRestored: boolean }): Promise<void> {
-    const ports = (use.ports ?? []).filter(({ hostAddress: at }) => isIP(at) !== 0 && !isLoopback(at));
+    const ports = beyondLoopback(use);
     const isLimited = this.#options.allowFrom !== undefined && use.hasContainers && ports.length > 0;
     if (!this.#deps.machine.isRoot) {
       if (!isLimited) return;
@@ -206,6 +214,26 @@ export class NodeFirewall {
       // Rules that only admit protect nothing, and a running task's ports are open already. `status` has the error.
       if (isLimited && !isRestored) throw error;
     });
+  }
+
+  /**
+   * Adds the rules for a container's ports that `admit` left out because the host had them. Call it before each start.
+   * @throws AppError `unavailable` while the host still has one, so that the task retries
+   */
+  async admitFreed(container: HostNetworkUse): Promise<void> {
+    const { allocId } = container;
+    const missing = (): UsedPort[] => {
+      const known = this.#uses.get(allocId);
+      return beyondLoopback(container).filter((port) => known && !known.ports?.some(isSamePort(port)));
+    };
+    const [taken] = await this.#takenByHost(missing());
+    if (taken) throw new AppError('unavailable', portTakenError(taken.label, taken.hostPort).message);
+
+    const use = this.#uses.get(allocId);
+    const freed = missing();
+    if (!use || freed.length === 0) return;
+    this.#uses.set(allocId, { ...use, ports: [...(use.ports ?? []), ...freed] });
+    await Promise.all([this.#save(), this.sync().catch(() => {})]);
   }
 
   /** Records the ports of an allocation that are closed by default. The next `sync` or `applyGuards` closes them. */
@@ -293,12 +321,9 @@ export class NodeFirewall {
   }
 
   /** Returns the static ports that the host's own services listen on. A job must not get rules for those by naming them. */
-  async #takenByHost<Port extends NodePort & { isStatic: boolean }>(ports: readonly Port[]): Promise<Port[]> {
+  async #takenByHost(ports: readonly UsedPort[]): Promise<UsedPort[]> {
     const held = [...this.#uses.values()].flatMap((use) => use.ports ?? []);
-    const unknown = ports.filter(
-      ({ isStatic, hostAddress, hostPort }) =>
-        isStatic && !held.some((each) => each.hostPort === hostPort && each.hostAddress === hostAddress),
-    );
+    const unknown = ports.filter((port) => port.isStatic && !held.some(isSamePort(port)));
     const listeners = unknown.length > 0 ? await readListeners(this.#deps.machine) : [];
     return unknown.filter(({ hostAddress, hostPort }) =>
       listeners.some(({ address, port }) => port === hostPort && ['', hostAddress].includes(address)),

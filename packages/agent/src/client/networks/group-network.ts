@@ -10,8 +10,10 @@ import type { ClusterRequest, HostNetworkUse, NetworkRequest } from '#network';
 import type { TaskDrivers } from '../options.ts';
 import { buildTaskEnv, type TaskEnv, type TaskEnvInput } from '../task/env-builder.ts';
 
+type AllocInput = Omit<TaskEnvInput, 'task' | 'paths'>;
+
 /** The allocation, node and task drivers from which a client determines the network that a task group requests. */
-export interface GroupNetworkInput extends Omit<TaskEnvInput, 'task' | 'paths'> {
+export interface GroupNetworkInput extends AllocInput {
   readonly drivers: TaskDrivers;
 }
 
@@ -69,7 +71,7 @@ function clusterRequest(input: GroupNetworkInput, { Aliases, Internal }: Network
 }
 
 /** Returns what an allocation on the host's network uses of the node's addresses, for the node's firewall rules. */
-export function hostNetworkUse(input: GroupNetworkInput): HostNetworkUse {
+export function hostNetworkUse(input: AllocInput): HostNetworkUse {
   const { alloc, group } = input;
   const { Shared, Tasks } = alloc.AllocatedResources ?? {};
   const containers = (group.Tasks ?? []).filter(({ Driver, Config }) => {
@@ -96,6 +98,20 @@ export function hostNetworkUse(input: GroupNetworkInput): HostNetworkUse {
   };
 }
 
+/** Returns the ports that a task's container publishes, or undefined if the task has no such container. */
+export function containerUse(input: AllocInput, task: Task): HostNetworkUse | undefined {
+  const use = hostNetworkUse({ ...input, group: { ...input.group, Tasks: [task] } });
+  if (!use.hasContainers) return undefined;
+  const listed = [envOf(input, task).replace(task.Config?.['ports'] ?? [])].flat();
+  const mapped = [task.Config?.['port_map'] ?? []].flat().flatMap((map) => Object.keys(map ?? {}));
+  // Without a list, the ports of a task's own network block are published.
+  const implied = (listed.length > 0 ? [] : (task.Resources?.Networks ?? []))
+    .flatMap(({ ReservedPorts }) => ReservedPorts ?? [])
+    .map(({ Label }) => Label);
+  const labels: readonly unknown[] = [...listed, ...mapped, ...implied];
+  return { ...use, ports: (use.ports ?? []).filter(({ label }) => labels.includes(label)) };
+}
+
 /**
  * Returns the default host name in a group's network: the short allocation ID. Resolvers read a name of digits alone as
  * an IPv4 address, so that one gets a prefix.
@@ -110,9 +126,9 @@ function interpolated(input: GroupNetworkInput): NetworkResource | undefined {
 }
 
 /** Returns the interpolation variables of a task, or those that all tasks of the group share. */
-function envOf({ drivers: _, ...of }: GroupNetworkInput, task = make(Task, {})): TaskEnv {
+function envOf(input: AllocInput, task = make(Task, {})): TaskEnv {
   const paths = { allocDir: '', taskDir: '', secretsDir: '' };
-  return buildTaskEnv({ ...of, task, paths });
+  return buildTaskEnv({ ...input, task, paths });
 }
 
 function hasNames({ DNS: dns }: NetworkResource): boolean {

@@ -3,15 +3,22 @@
 
 import type { Mount } from '#drivers';
 import type { AllocNetworks, TaskNetworkFiles } from '#network';
+import { containerUse } from '../../networks/group-network.ts';
 import { resolverMount } from '../../task/resolver-request.ts';
 import { taskEvents } from '../../task/task-events.ts';
 import type { TaskContext, TaskHook } from '../../task/task-hook.ts';
 
-/** Creates the task hook that joins the group's network namespace and mounts its `hosts` and `resolv.conf`. */
+/**
+ * Creates the task hook that joins the group's network namespace and mounts its `hosts` and `resolv.conf`. Without one,
+ * it lets a container start only once the ports that it publishes have their firewall rules.
+ */
 export const networkHook = ({ networks }: { readonly networks: AllocNetworks | undefined }): TaskHook => ({
   name: 'network',
   prestart: async (context, setup) => {
     const { alloc, driver, log, emit } = context;
+    const container = networks && containerUse(context, context.task);
+    if (container) await networks.firewall.admitFreed(container);
+
     const network = networks?.find(alloc.ID);
     if (!network) return {};
     const { namespace } = network;

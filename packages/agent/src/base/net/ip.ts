@@ -101,8 +101,12 @@ export function splitHostPort(text: string): { host: string; port: number | unde
   return { host: match[1] ?? match[2] ?? '', port };
 }
 
-/** Cloud metadata services: most clouds; Amazon ECS, EKS and EC2; Alibaba Cloud; Azure; Google Cloud; Oracle Cloud. */
+/**
+ * Cloud metadata services: most clouds; Amazon ECS, EKS and EC2; Alibaba Cloud; Azure; Google Cloud; Oracle Cloud;
+ * Scaleway; Tencent Cloud; Linode.
+ */
 export const metadataAddresses: readonly string[] = [
   ...['169.254.169.254', '169.254.170.2', '169.254.170.23', '100.100.100.200', '168.63.129.16'],
   ...['fd00:ec2::254', 'fd00:ec2::23', 'fd20:ce::254', 'fd00:c1::a9fe:a9fe'],
+  ...['169.254.42.42', 'fd00:42::42', '169.254.0.23', 'fd00:a9fe:a9fe::1'],
 ];

@@ -72,3 +72,20 @@ test('private covers link-local and multicast addresses, except from cluster mod
     assert.deepEqual([allows(address, false), allows(address, true)], [true, false], address);
   assert.equal(allows('169.254.169.254', false), false);
 });
+
+test('private opens no metadata service, not even an unknown one on a link-local address', () => {
+  const allows = (grant: string, address: string, port: number): boolean => {
+    const rules = egressRules({ Allow: [parseEgressGrant(grant)], ConfinedOnly: true }, { server: [] });
+    return allowsEgress(rules, { address, port, place: placeOf(places, address) });
+  };
+  const known = ['169.254.42.42', 'fd00:42::42', '169.254.0.23', 'fd00:a9fe:a9fe::1'];
+  for (const address of [...known, '169.254.7.7', 'fe80::a9fe:a9fe'])
+    for (const port of [80, 443])
+      assert.deepEqual(
+        [allows('private', address, port), allows(address, address, port)],
+        [false, true],
+        address,
+      );
+  assert.equal(allows('169.254.0.0/16', '169.254.42.42', 80), false);
+  assert.equal(allows('private', '10.0.0.5', 80), true);
+});

@@ -37,6 +37,9 @@ interface ClosedPorts {
   readonly dynamic?: { readonly range: PortSpan; readonly except: readonly number[] };
 }
 
+/** `private` leaves these ports of link-local addresses closed, since not every cloud's metadata service is known. */
+const metadataPorts = [80, 443].map((port): PortSpan => [port, port]);
+
 /** Whether a job obeys its namespace's outbound rules. */
 export const obeysEgress = ({ ConfinedOnly }: NamespaceEgress, isConfined: boolean): boolean =>
   isConfined || !ConfinedOnly;
@@ -91,6 +94,7 @@ export function egressRules({ Allow, Internet }: NamespaceEgress, closed: Closed
       .map((grant) => allow({ place: 'node' }, grant));
   const ofPrivate = (place: EgressPlace): EgressRule[] =>
     grants.filter(({ To }) => To === 'private').map((grant) => allow({ place }, grant));
+  const ofReserved = closed.isCluster ? [] : ofPrivate('reserved');
   const closedPorts = [
     ...closed.server.map((port): PortSpan => [port, port]),
     ...(closed.dynamic ? withoutPorts(closed.dynamic.range, closed.dynamic.except) : []),
@@ -104,7 +108,7 @@ export function egressRules({ Allow, Internet }: NamespaceEgress, closed: Closed
     deny('node'),
     deny('task'),
     ...ofNetworks(false),
-    ...(closed.isCluster ? [] : ofPrivate('reserved')),
+    ...(ofReserved.length > 0 ? [{ ...deny('reserved'), ports: metadataPorts }, ...ofReserved] : []),
     deny('reserved'),
     ...ofPrivate('private'),
     deny('private'),

@@ -16,7 +16,7 @@ export interface HostRule {
   readonly ports: readonly (readonly [number, number])[] | undefined;
   /** Which new connections to those ports it matches: all, those of some networks or interfaces, or special ones. */
   readonly scope: 'all' | 'networks' | 'special';
-  /** The source networks and the interfaces that it names, as they are written. Undefined for any. */
+  /** The source networks and the interfaces that it names, as they are written. Undefined for any, or for all but some. */
   readonly networks: readonly string[] | undefined;
   readonly interfaces: readonly string[] | undefined;
 }
@@ -64,6 +64,11 @@ const verdicts = new Map<string, HostRule['verdict']>(
   ),
 );
 
+/** Matches that every new connection passes. `--syn` is listed as these flags. */
+const iptablesNeutral =
+  / (-m (tcp|udp|multiport|conntrack|state)|--(ct)?state [A-Z,]*NEW[A-Z,]*|--tcp-flags FIN,SYN,RST,ACK SYN)(?!\S)/g;
+const iptablesRateLimit = / -m limit --limit \S+( --limit-burst \d+)?/;
+
 function iptablesRule(text: string): HostRule {
   const bare = text.replace(/ -m comment --comment ("(\\.|[^"\\])*"|\S+)/, '').replace(/^-A \S+/, '');
   const [, matches = bare, target = ''] = /^(.*?) -[jg] (\S+)/.exec(bare) ?? [];
@@ -72,7 +77,8 @@ function iptablesRule(text: string): HostRule {
   const rest = matches
     .replace(protocolMatch, '')
     .replace(portMatch, '')
-    .replace(/ -m (tcp|udp|multiport|conntrack|state)\b| --(ct)?state NEW(,UNTRACKED)?(?!\S)/g, '');
+    .replace(iptablesNeutral, '')
+    .replace(target === 'ACCEPT' ? iptablesRateLimit : '', '');
   const verdict = verdicts.get(target);
   return {
     text,
@@ -82,8 +88,8 @@ function iptablesRule(text: string): HostRule {
     protocol: protocolMatch.exec(matches)?.[1] ?? '',
     ports: rangesOf(portMatch.exec(matches)?.[1]),
     scope: scopeOf(rest, / -[si] \S+/g),
-    networks: valuesOf(/ -s (\S+)/.exec(rest)?.[1]),
-    interfaces: valuesOf(/ -i (\S+)/.exec(rest)?.[1]?.replace('+', '*')),
+    networks: valuesOf(/(?<!!) -s (\S+)/.exec(rest)?.[1]),
+    interfaces: valuesOf(/(?<!!) -i (\S+)/.exec(rest)?.[1]?.replace('+', '*')),
   };
 }
 
@@ -115,7 +121,7 @@ function withoutVerdictMap(text: string): string[] {
 
 /** Statements and matches that don't narrow which new connections a rule is meant for. */
 const nftNeutral =
-  / (comment "[^"]*"|counter|log( prefix "[^"]*")?( (level|flags|group) \S+)*|limit rate \d\S*( burst \d+ packets)?|meta pkttype host|ct state (new|\{ new, untracked \}))(?!\S)/g;
+  / (comment "[^"]*"|counter|log( prefix "[^"]*")?( (level|flags|group) \S+)*|limit rate \d\S*( burst \d+ packets)?|meta pkttype host|ct state ([a-z,]*new[a-z,]*|\{[a-z, ]*new[a-z, ]*\}))(?!\S)/g;
 
 function nftRule(text: string, handle: string): HostRule {
   const bare = ` ${text}`.replace(nftNeutral, '');
@@ -136,15 +142,17 @@ function nftRule(text: string, handle: string): HostRule {
     protocol: / (tcp|udp)(?= dport|$)/.exec(matches)?.[1] ?? '',
     ports: rangesOf(isSet ? '0-65535' : ports),
     scope: isSet ? 'special' : scopeOf(rest, / (ip6? saddr|iif|iifname) (\{[^}]*\}|[^!\s]\S*)/g),
-    networks: valuesOf(/ ip6? saddr (\{[^}]*\}|\S+)/.exec(rest)?.[1]),
-    interfaces: valuesOf(/ iif(?:name)? (\{[^}]*\}|\S+)/.exec(rest)?.[1]),
+    networks: valuesOf(/ ip6? saddr (\{[^}]*\}|[^!\s]\S*)/.exec(rest)?.[1]),
+    interfaces: valuesOf(/ iif(?:name)? (\{[^}]*\}|[^!\s]\S*)/.exec(rest)?.[1]),
   };
 }
 
+/** Whether the text of a rule names the loopback or Docker's bridge. */
+export const namesLocalSource = (text: string): boolean => /\b(lo|docker0|127\.0\.0\.\d+)\b/.test(text);
+
 function scopeOf(conditions: string, source: RegExp): HostRule['scope'] {
   if (conditions === '') return 'all';
-  const isLocal = /\b(lo|docker0|127\.0\.0\.\d+)\b/.test(conditions);
-  return !isLocal && conditions.replace(source, '') === '' ? 'networks' : 'special';
+  return !namesLocalSource(conditions) && conditions.replace(source, '') === '' ? 'networks' : 'special';
 }
 
 /** Splits one value, or an nftables set such as `{ "eth0", "eth1" }`. */

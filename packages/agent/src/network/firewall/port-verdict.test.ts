@@ -3,8 +3,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { admitsStrangers, portVerdicts } from './port-verdict.ts';
 
-const saved = (policy: string, rules: readonly string[]): string =>
-  ['*filter', `:INPUT ${policy} [0:0]`, ...rules.map((rule) => `-A INPUT ${rule}`), 'COMMIT'].join('\n');
+/** A rule is in INPUT, unless it begins with `-A sub`. */
+function saved(policy: string, rules: readonly string[]): string {
+  const lines = rules.map((rule) => (rule.startsWith('-A ') ? rule : `-A INPUT ${rule}`));
+  return ['*filter', `:INPUT ${policy} [0:0]`, ':sub - [0:0]', ...lines, 'COMMIT'].join('\n');
+}
 
 function decisions(policy: string, ...rules: readonly string[]): string {
   const verdict = portVerdicts(
@@ -76,4 +79,58 @@ test('each address family has its own firewall', () => {
   const port = { port: 80, protocol: 'tcp' };
   assert.equal(portVerdicts(listing, 'ipv4')(port), undefined);
   assert.deepEqual(portVerdicts(listing, 'ipv6')(port)?.rules, [{ isAccepted: false }]);
+});
+
+test("Tailscale's chain opens a port to the tailnet, and closes it to nobody else", () => {
+  const tailscale = [
+    '-j sub',
+    '-A sub -s 100.64.0.20/32 -i lo -j ACCEPT',
+    '-A sub -s 100.115.92.0/23 ! -i tailscale0 -j RETURN',
+    '-A sub -s 100.64.0.0/10 ! -i tailscale0 -j DROP',
+    '-A sub -i tailscale0 -j ACCEPT',
+    '-A sub -p udp -m udp --dport 41641 -j ACCEPT',
+  ];
+  assert.equal(decisions('DROP', ...tailscale), '+tailscale0 -all');
+  assert.equal(decisions('DROP', ...tailscale, `${http} -j ACCEPT`), 'open');
+  assert.equal(decisions('ACCEPT', ...tailscale), 'open');
+  const listing = { iptables: saved('DROP', tailscale), nft: '' };
+  assert.equal(portVerdicts(listing, 'ipv4')({ port: 41_641, protocol: 'udp' }), undefined);
+});
+
+test('conditions that every new connection meets are understood', () => {
+  const syn = '-p tcp -m tcp --tcp-flags FIN,SYN,RST,ACK SYN';
+  assert.equal(
+    decisions('DROP', `${syn} -m conntrack --ctstate NEW -j sub`, `-A sub ${http} -j ACCEPT`),
+    'open',
+  );
+  assert.equal(decisions('ACCEPT', `${syn} -m limit --limit 9/sec -j ACCEPT`, `${syn} -j DROP`), 'open');
+  assert.equal(decisions('ACCEPT', `${syn.replace('--', '! --')} -m state --state NEW -j DROP`), 'open');
+  assert.equal(decisions('DROP', `${http} -m conntrack --ctstate NEW,ESTABLISHED -j ACCEPT`), 'open');
+  assert.equal(decisions('DROP', `${http} -m conntrack ! --ctstate NEW,ESTABLISHED -j ACCEPT`), '-all');
+  const isOpen = (state: string): boolean => {
+    const nft = `table inet filter { # handle 1
+\tchain input { # handle 2
+\t\ttype filter hook input priority filter; policy drop;
+\t\ttcp dport 80 ct state ${state} accept # handle 3
+\t}
+}
+`;
+    return !portVerdicts({ iptables: '', nft }, 'ipv4')({ port: 80, protocol: 'tcp' });
+  };
+  const states = ['established,new', '{ established, new }', 'established', '!= new'];
+  assert.deepEqual(states.map(isOpen), [true, true, false, false]);
+});
+
+test('a port may be open if its rule is behind one that is not understood', () => {
+  const isUncertain = (...rules: string[]): boolean =>
+    portVerdicts({ iptables: saved('DROP', rules), nft: '' }, 'ipv4')({ port: 80, protocol: 'tcp' })
+      ?.isUncertain === true;
+  const accept = `-A sub ${http} -j ACCEPT`;
+  assert.ok(isUncertain('-d 198.41.0.4/32 -j sub', accept));
+  assert.ok(isUncertain('-j sub', '-A sub -m set --match-set banned src -j RETURN', accept));
+  assert.ok(isUncertain(`-d 198.41.0.4/32 ${http} -j sub`, '-A sub -j ACCEPT'));
+  assert.ok(!isUncertain('-d 198.41.0.4/32 -j sub', accept.replace('80', '22')));
+  assert.ok(!isUncertain('-j sub', '-A sub -j RETURN', accept));
+  assert.ok(!isUncertain('-i docker0 -j sub', accept));
+  assert.ok(!isUncertain('-p icmp -j sub', '-A sub -j ACCEPT'));
 });

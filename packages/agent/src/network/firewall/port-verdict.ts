@@ -5,7 +5,14 @@
 import { matchesGlob, parseCidr } from '#base';
 import type { IpFamily } from './bridge-traffic.ts';
 import { type FirewallListing, filterChains, firewallKindOf, type HostFirewall } from './host-firewall.ts';
-import { type HostChain, type HostRule, isAdmission, jumpTarget, maxJumpDepth } from './host-rules.ts';
+import {
+  type HostChain,
+  type HostRule,
+  isAdmission,
+  jumpTarget,
+  maxJumpDepth,
+  namesLocalSource,
+} from './host-rules.ts';
 
 /** Maximum number of a host firewall's rules for single networks or interfaces that apply to a published port. Further ones are ignored. */
 const maxSourceRules = 100;
@@ -95,21 +102,33 @@ interface Walk {
   /** The source for which the chain was entered. */
   readonly from: Source;
   readonly depth: number;
-  /** Receives the rules that name the port and accept, but are not understood. */
+  /** Receives the rules that are not understood, and may lead to accepting the port. */
   readonly unknown: HostRule[];
 }
 
+/** Returns the operator's rules of a chain that can match the port. */
+function rulesFor({ rules }: HostChain, { port: { port, protocol }, depth }: Walk): HostRule[] {
+  return (depth < maxJumpDepth ? rules : []).filter(
+    (rule) =>
+      [protocol, ''].includes(rule.protocol) &&
+      !rule.ports?.every(([from, to]) => port < from || to < port) &&
+      !isAdmission(rule),
+  );
+}
+
 function* chainRules(chain: HostChain, walk: Walk): Generator<SourceRule> {
-  const { port, protocol } = walk.port;
-  for (const rule of walk.depth < maxJumpDepth ? chain.rules : []) {
-    if (isAdmission(rule) || ![protocol, ''].includes(rule.protocol)) continue;
-    if (rule.ports?.every(([from, to]) => port < from || to < port)) continue;
+  const rules = rulesFor(chain, walk);
+  for (const [index, rule] of rules.entries()) {
     // After a return for special packets, as in ufw's check of the destination, the chain handles only the others.
-    if (rule.verdict === 'return' && rule.scope !== 'networks') return;
+    if (rule.verdict === 'return' && rule.scope !== 'networks' && !rule.networks) {
+      const rest = rule.scope === 'special' ? rules.slice(index + 1) : [];
+      walk.unknown.push(...rest.filter((each) => mayAccept(each, chain, { ...walk, isForPort: true })));
+      return;
+    }
 
     const sources = sourcesOf(rule, walk);
     if (!sources && isMeantToClose(rule)) yield { ...walk.from, isAccepted: false };
-    if (!sources && rule.ports && rule.verdict === 'accept') walk.unknown.push(rule);
+    if (!sources && mayAccept(rule, chain, walk)) walk.unknown.push(rule);
     const target = jumpTarget(walk.chains, chain, rule);
     for (const from of sources ?? []) {
       if (target) yield* chainRules(target, { ...walk, from, depth: walk.depth + 1 });
@@ -120,14 +139,28 @@ function* chainRules(chain: HostChain, walk: Walk): Generator<SourceRule> {
 }
 
 /**
- * Whether a rule with unknown conditions denies ordinary connections: it spares only some sources, or names the port on
- * one address. Others, such as rate limits and the sets of fail2ban, deny only a few.
+ * Whether a rule accepts the port under some conditions, itself or in the chain that it jumps to. One for all ports
+ * counts only with `isForPort`, since most are for replies or ICMP.
  */
-function isMeantToClose({ verdict, ports, text }: HostRule): boolean {
+function mayAccept(rule: HostRule, chain: HostChain, walk: Walk & { readonly isForPort?: boolean }): boolean {
+  const isForPort = rule.ports !== undefined || (walk.isForPort === true && rule.scope === 'all');
+  const target = jumpTarget(walk.chains, chain, rule);
+  if (!target) return isForPort && rule.verdict === 'accept';
+  const inner = { ...walk, isForPort, depth: walk.depth + 1 };
+  return (
+    !namesLocalSource(rule.text) && rulesFor(target, inner).some((each) => mayAccept(each, target, inner))
+  );
+}
+
+/**
+ * Whether a rule with unknown conditions denies ordinary connections: it spares only some sources, or names the port on
+ * one address. Others, such as rate limits, the sets of fail2ban and Tailscale's rule for its own network, deny only a few.
+ */
+function isMeantToClose({ verdict, ports, networks, text }: HostRule): boolean {
   const sparesSome =
     /! (-[si]|--match-set) |(saddr|iif|iifname) != /.test(text) && !/\b(lo|docker0)\b/.test(text);
   const namesAddress = ports !== undefined && / -d |\bdaddr /.test(text) && !/ -s |saddr /.test(text);
-  return verdict === 'deny' && (sparesSome || namesAddress);
+  return verdict === 'deny' && !networks && (sparesSome || namesAddress);
 }
 
 /** Returns the sources that a rule matches, or undefined if it has conditions that are not understood. */

@@ -230,6 +230,12 @@ export class Client {
   guardFacts(): GuardFacts | undefined {
     return this.#network.networks?.firewall.guardFacts();
   }
+
+  /** Why the firewall rules for allocations could not be applied. */
+  get firewallError(): string | undefined {
+    return this.#network.networks?.firewall.status.rulesError;
+  }
+
   /** The node as it is registered. */
   get node(): Node {
     return must(this.#node, 'node of the client');

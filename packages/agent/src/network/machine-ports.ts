@@ -8,6 +8,7 @@ import type { FirewallListing } from './firewall/host-firewall.ts';
 import { closedDynamicPorts, closesPorts, type GuardFacts } from './firewall/port-guards.ts';
 import { admitsStrangers, type PortVerdict, portVerdicts } from './firewall/port-verdict.ts';
 import { isPrivateSource } from './firewall/task-access.ts';
+import { forwardedPorts } from './forwarded-ports.ts';
 import type { HostListener } from './node-listeners.ts';
 
 /** What decides who can connect to a machine. */
@@ -17,6 +18,8 @@ interface MachineFacts {
   readonly listing: FirewallListing | undefined;
   /** Undefined on a machine that runs no tasks. */
   readonly guards: GuardFacts | undefined;
+  /** Why the agent's own rules, which enforce the guards, could not be applied. */
+  readonly rulesError?: string | undefined;
   /** The interface of the default route. */
   readonly uplink: string | undefined;
   /** The addresses of all interfaces. */
@@ -37,6 +40,8 @@ interface AgentService {
 
 interface Offer extends HostListener {
   readonly isPublished: boolean;
+  /** Whether another program forwards it, so that the rules for incoming connections don't apply. */
+  readonly isForwarded?: boolean;
 }
 
 type Reach = Pick<MachinePort, 'IsPublic' | 'Reason'>;
@@ -52,6 +57,20 @@ function mayBeTranslated(address: string, { uplink, addresses }: MachineFacts): 
     each.name === uplink && !each.address.includes(':') ? each.address : [],
   );
   return own.includes(address) && !own.some(isPublicAddress);
+}
+
+const hasPublicIpv6 = ({ addresses }: MachineFacts): boolean =>
+  addresses.some(({ address }) => address.includes(':') && isPublicAddress(address));
+
+/** Returns the ports of the machine's addresses that other programs forward, apart from those of allocations. */
+function forwardedByOthers(facts: MachineFacts, published: readonly Offer[]): Offer[] {
+  const isOwn = (address: string): boolean => facts.addresses.some((each) => each.address === address);
+  const isOfAlloc = ({ address, port }: HostListener): boolean =>
+    published.some((each) => each.port === port && ['', address].includes(each.address));
+  return (facts.listing ? forwardedPorts(facts.listing, facts.uplink) : [])
+    .filter(({ address, isIpv6 }) => (address === '' ? !isIpv6 || hasPublicIpv6(facts) : isOwn(address)))
+    .filter((each) => each.port > 0 && !isLoopbackHost(each.address) && !isOfAlloc(each))
+    .map((each) => ({ ...each, isIpv6: true, isPublished: false, isForwarded: true }));
 }
 
 /** Returns a machine's ports beyond loopback, in ascending order. */
@@ -71,17 +90,17 @@ export function machinePorts(facts: MachineFacts): MachinePort[] {
     .map((listener) => ({ ...listener, isPublished: false }));
   // A program may listen once for each address family, and Docker's proxy listens on a port that is published.
   const offers = new Map<string, Offer>(
-    [...listening, ...published].map((offer) => [`${offer.port} ${offer.protocol} ${offer.address}`, offer]),
+    [...listening, ...forwardedByOthers(facts, published), ...published].map((offer) => [
+      `${offer.port} ${offer.protocol} ${offer.address}`,
+      offer,
+    ]),
   );
   const [ofIpv4, ofIpv6] = (['ipv4', 'ipv6'] as const).map(
     (family) => facts.listing && portVerdicts(facts.listing, family),
   );
-  const hasPublicIpv6 = facts.addresses.some(
-    ({ address }) => address.includes(':') && isPublicAddress(address),
-  );
   const reachOf = (offer: Offer): Reach => {
     const main = firewallReach(offer, (offer.address.includes(':') ? ofIpv6 : ofIpv4)?.(offer), facts);
-    if (main.IsPublic || offer.address !== '' || !offer.isIpv6 || !hasPublicIpv6) return main;
+    if (main.IsPublic || offer.address !== '' || !offer.isIpv6 || !hasPublicIpv6(facts)) return main;
     const second = firewallReach(offer, ofIpv6?.(offer), facts);
     return second.IsPublic ? open(`over IPv6: ${second.Reason}`) : main;
   };
@@ -91,7 +110,7 @@ export function machinePorts(facts: MachineFacts): MachinePort[] {
       return make(MachinePort, {
         Port: offer.port,
         Protocol: offer.protocol,
-        Address: offer.address,
+        Address: offer.address || (offer.isIpv6 ? '' : '0.0.0.0'),
         Service: facts.services.get(offer.port)?.name ?? '',
         ...(limitOf(offer, facts) ?? reachOf(offer)),
       });
@@ -104,7 +123,7 @@ function limitOf({ address, port, isPublished }: Offer, facts: MachineFacts): Re
   if (isPrivateSource(address) && !mayBeTranslated(address, facts)) return closed('private address');
   if (facts.services.get(port)?.isApi && apiAllowFrom.length > 0)
     return closed(`only the cluster's machines and ${apiAllowFrom.join(', ')}`);
-  if (!guards) return undefined;
+  if (!guards || facts.rulesError !== undefined) return undefined;
   if (isPublished && guards.allowFrom) return closed('only the networks of published_ports_allow_from');
   if (guards.backends.includes(port) && guards.nodes.length > 0)
     return closed("backend of a guarded route: only the cluster's nodes");
@@ -122,6 +141,9 @@ function firewallReach(offer: Offer, verdict: PortVerdict | undefined, facts: Ma
   if (!verdict) return open("no rule of the host's firewall blocks it");
 
   const { kind } = verdict.by;
+  if (offer.isForwarded) return open(`forwarded past ${kind}, unless a rule for forwarded traffic blocks it`);
+  if (offer.isPublished && facts.rulesError !== undefined)
+    return open(`may bypass ${kind}: the agent can't apply its firewall rules`);
   if (offer.isPublished && guards && !closesPorts(guards)) return open(`published in spite of ${kind}`);
   if (facts.services.get(offer.port)?.isAdmitted) return open(`the agent opens it in ${kind}`);
   if (admitsStrangers(verdict, facts.uplink)) return open(`${kind} allows it`);

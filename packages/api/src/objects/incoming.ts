@@ -33,7 +33,7 @@ export const MachinePort = struct('MachinePort', {
   Port: int,
   /** `tcp` or `udp` */
   Protocol: str,
-  /** Empty for all of the machine's addresses. */
+  /** Empty for all of the machine's addresses, and `0.0.0.0` if it listens only on those of IPv4. */
   Address: str,
   /** What accepts the connections, such as `API`, `job default/web, port http` or `another program`. */
   Service: str,

@@ -234,7 +234,11 @@ function ownHandlers(
     const guards = late.client?.guardFacts();
     const state = late.server?.context.store.snapshot();
     const limit = state ? apiAllowFrom(state) : (guards?.rules?.APIAllowFrom ?? []);
-    return agentPorts(base.config.options, { guards, apiAllowFrom: limit });
+    return agentPorts(base.config.options, {
+      guards,
+      rulesError: late.client?.firewallError,
+      apiAllowFrom: limit,
+    });
   };
   return {
     tlsStatus,

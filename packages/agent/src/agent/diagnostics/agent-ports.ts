@@ -3,12 +3,20 @@
 
 import type { MachinePort } from '@serai/api';
 import { systemNetwork } from '#config';
-import { type GuardFacts, listFirewall, machinePorts, networkHost, readListeners } from '#network';
+import { listFirewall, machinePorts, networkHost, readListeners } from '#network';
 import type { AgentOptions } from '../options.ts';
 
-type Services = Parameters<typeof machinePorts>[0]['services'];
+type MachineFacts = Parameters<typeof machinePorts>[0];
 
-function servicesOf({ http, server, client, gossip, state, catalog, tls }: AgentOptions): Services {
+function servicesOf({
+  http,
+  server,
+  client,
+  gossip,
+  state,
+  catalog,
+  tls,
+}: AgentOptions): MachineFacts['services'] {
   const named = (name: string, ports: readonly (number | undefined)[], more = {}) =>
     ports.flatMap((port) => (port ? [[port, { name, ...more }] as const] : []));
   const ofAddresses = (addresses: readonly { readonly port: number }[] = []) =>
@@ -29,10 +37,7 @@ function servicesOf({ http, server, client, gossip, state, catalog, tls }: Agent
 /** Lists the ports of an agent's machine. */
 export async function agentPorts(
   options: AgentOptions,
-  {
-    guards,
-    apiAllowFrom,
-  }: { readonly guards: GuardFacts | undefined; readonly apiAllowFrom: readonly string[] },
+  limits: Pick<MachineFacts, 'guards' | 'rulesError' | 'apiAllowFrom'>,
 ): Promise<MachinePort[]> {
   const [listeners, listing] = await Promise.all([
     readListeners(networkHost),
@@ -42,10 +47,9 @@ export async function agentPorts(
   return machinePorts({
     listeners,
     listing,
-    guards,
+    ...limits,
     uplink,
     addresses,
-    apiAllowFrom,
     services: servicesOf(options),
   });
 }

@@ -14,7 +14,7 @@ function formatPorts({ Machines }: MachinePorts): string {
     (Ports ?? []).map(({ Port, Protocol, Address, Service, IsPublic, Reason }) => [
       Name,
       `${Port}/${Protocol}`,
-      Address || 'all',
+      Address === '0.0.0.0' ? 'all IPv4' : Address || 'all',
       Service,
       IsPublic ? 'OPEN' : 'closed',
       Reason,

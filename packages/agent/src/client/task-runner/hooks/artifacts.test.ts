@@ -17,6 +17,7 @@ import { type TestContext, test } from 'node:test';
 import { decode, make, Node, TaskArtifact } from '@serai/api';
 import { AppError, systemRandom } from '#base';
 import { emptyTaskSetup } from '#drivers';
+import { placesOf } from '#model';
 import { advanceUntil, FakeDriver, mockTask, repetitions, VirtualClock } from '#testing';
 import type { TaskDownloads } from '../../artifacts/task-downloads.ts';
 import { AllocDir } from '../../task/alloc-dir.ts';
@@ -59,7 +60,11 @@ async function scene(t: TestContext, get: Get = pretend, inspect = true, contain
     },
   };
   const nodeAddresses = async (): Promise<string[]> => ['10.0.0.5'];
-  const hook = artifactsHook({ clock, artifacts: { downloader, inspect }, nodeAddresses });
+  const egress = { rules: [], places: placesOf(['203.0.113.1'], []) };
+  const outbound = {
+    egress: { of: (allocId: string) => (allocId === 'ruled' ? egress : undefined) },
+  } as never;
+  const hook = artifactsHook({ clock, artifacts: { downloader, inspect }, nodeAddresses, outbound });
   const startAs = async (Namespace: string, Name: string, artifacts: readonly object[]): Promise<void> => {
     const defaults = { GetterMode: 'any', RelativeDest: 'local/' };
     const context = {
@@ -68,7 +73,7 @@ async function scene(t: TestContext, get: Get = pretend, inspect = true, contain
       driver: containerUser === undefined ? new FakeDriver() : { capabilities: { fsIsolation: 'image' } },
       node: make(Node, { Meta: { up: '../../../..' } }),
       region: 'global',
-      alloc: { Namespace },
+      alloc: { ID: Namespace, Namespace },
       job: Namespace === 'confined' ? { ConfinedAs: 1 } : {},
       signal: new AbortController().signal,
       emit: (event: TaskEventDraft) => events.push(event),
@@ -372,4 +377,14 @@ test("only a confined job's download is told the addresses of the nodes", async 
   await startAs('confined', 'web', [{ GetterSource: 'https://x.test/one' }]);
   await startAs('default', 'other', [{ GetterSource: 'https://x.test/one' }]);
   assert.deepEqual(told, [['10.0.0.5'], undefined]);
+});
+
+test("a download under outbound rules is told the nodes' public addresses, where the ingress listens", async (t) => {
+  let told: unknown;
+  const { startAs } = await scene(t, (order, place) => {
+    told = order.confinement?.nodeAddresses;
+    return pretend(order, place);
+  });
+  await startAs('ruled', 'web', [{ GetterSource: 'https://x.test/one' }]);
+  assert.deepEqual(told, ['10.0.0.5', '203.0.113.1']);
 });

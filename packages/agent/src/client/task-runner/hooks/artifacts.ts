@@ -9,7 +9,7 @@ import { decode, list, str } from '@serai/api';
 import { fetchResultName, redactedSource } from '#artifact';
 import { AppError, type Clock, KeyedSemaphore, SafeDir, type SafeOwner, writeFileAtomic } from '#base';
 import type { TaskSetup } from '#drivers';
-import { isPushedImage, taskDirName } from '#model';
+import { isPushedImage, placesOf, taskDirName } from '#model';
 import type { AllocEgress, AllocNetworks } from '#network';
 import { containerOwner } from '../../artifacts/container-owner.ts';
 import { installArtifact } from '../../artifacts/install.ts';
@@ -71,6 +71,12 @@ export function adoptArtifacts(taskStateDir: string): Promise<void> {
 const byNetworks = ({ rules, places }: AllocEgress) =>
   rules.map(({ to, ...rule }) => ({ ...rule, networks: 'place' in to ? places[to.place] : [to.network] }));
 
+/** Returns the addresses that outbound rules know as those of nodes, which include their public ones. */
+function nodesOf(egress: AllocEgress | undefined): string[] {
+  const loopback = placesOf([], []).node;
+  return (egress?.places.node ?? []).filter((network) => !loopback.includes(network));
+}
+
 /** Returns the function that downloads one artifact into its staging directory. */
 function stagingDownloader({
   artifacts,
@@ -107,7 +113,7 @@ function stagingDownloader({
           ? {
               ...(!context.job.ConfinedAs && { isOperators: true }),
               taskNetworks: networks?.taskNetworks() ?? [],
-              nodeAddresses: (await nodeAddresses?.(signal)) ?? [],
+              nodeAddresses: [...((await nodeAddresses?.(signal)) ?? []), ...nodesOf(egress)],
               ...(egress && { outbound: { namespace: alloc.Namespace, rules: byNetworks(egress) } }),
             }
           : undefined;

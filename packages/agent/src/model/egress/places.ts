@@ -16,6 +16,7 @@ export const publicAddressesAttribute = 'unique.network.public-addresses';
 /** The node attributes with what else only a node knows about its rules, each separated by commas. */
 export const localEgressAttributes = {
   tasks: 'unique.serai.egress.task_networks',
+  addresses: 'unique.serai.egress.private_addresses',
   resolvers: 'unique.serai.egress.resolvers',
   localPorts: 'unique.serai.egress.local_ports',
 } as const;

@@ -214,8 +214,13 @@ export class NodeEgress {
   /** Returns the node attributes with which the servers explain a verdict. */
   async attributes(): Promise<Record<string, string>> {
     const { resolvers, localPorts } = await this.#deps.openServices();
+    const { addresses, tasks } = this.#deps.localNetworks();
+    // Link-local addresses and those of bridges come and go with tasks, and each change would register the node again.
+    const places = placesOf([], tasks);
+    const lasting = addresses.filter((address) => placeOf(places, address) === 'private');
     return {
-      [localEgressAttributes.tasks]: [...new Set(this.#deps.localNetworks().tasks)].join(),
+      [localEgressAttributes.tasks]: [...new Set(tasks)].join(),
+      ...(lasting.length > 0 && { [localEgressAttributes.addresses]: lasting.join() }),
       [localEgressAttributes.resolvers]: resolvers.join(),
       [localEgressAttributes.localPorts]: localPorts.join(),
     };

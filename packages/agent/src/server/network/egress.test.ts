@@ -171,7 +171,7 @@ test('the nodes share the large parts of their views', () => {
   assert.equal(a?.Policies?.[0]?.OwnPorts, b?.Policies?.[0]?.OwnPorts);
 });
 
-test("an explanation knows the node's container networks, resolvers and catalog", () => {
+test("an explanation knows the node's addresses, container networks, resolvers and catalog", () => {
   const state = clusterWithRed();
   const alloc = state.run('n1', 'red', 'app');
   const confined = { ...alloc, Job: { ...must(alloc.Job, 'job'), ConfinedAs: 1 } };
@@ -180,6 +180,8 @@ test("an explanation knows the node's container networks, resolvers and catalog"
     'unique.serai.egress.task_networks': '172.17.0.0/16',
     'unique.serai.egress.resolvers': '10.9.0.2',
     'unique.serai.egress.local_ports': '8500',
+    'unique.serai.egress.private_addresses': '10.3.0.7',
+    'driver.docker.bridge_ip': '172.17.0.1',
   };
   state.write((tx) => tx.put('nodes', { ...must(tx.node('n1'), 'node'), Attributes }));
   const judge = (host: string, port: number) =>
@@ -190,4 +192,8 @@ test("an explanation knows the node's container networks, resolvers and catalog"
     [true, false, true, false],
   );
   assert.match(judge('172.17.0.2', 80)[1], /container networks/);
+  for (const address of ['172.17.0.1', '10.3.0.7']) {
+    assert.match(judge(address, 5432)[1], /is an address of a node.* -allow=nodes:5432 /);
+    assert.ok(judge(address, 8500)[0]);
+  }
 });

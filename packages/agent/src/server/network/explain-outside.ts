@@ -77,7 +77,9 @@ function judgeAddress(
   if (!isUdp && view.Ingresses?.some(isTarget)) return [true, `${name} is the ingress`];
   const reported = (key: keyof typeof localEgressAttributes): string[] =>
     node?.Attributes?.[localEgressAttributes[key]]?.split(',') ?? [];
-  const isLocal = networkHas('127.0.0.0/8', address) || (node && addressesOf(node).includes(address));
+  const gateway = node?.Attributes?.['driver.docker.bridge_ip'];
+  const own = [...(node ? addressesOf(node) : []), ...reported('addresses'), ...(gateway ? [gateway] : [])];
+  const isLocal = networkHas('127.0.0.0/8', address) || own.includes(address);
   if (port === 53 && (isLocal || reported('resolvers').includes(address))) return [true, `${name} is DNS`];
   if (isLocal && reported('localPorts').includes(String(port)))
     return [true, `${name} is its node's catalog or ingress`];
@@ -91,7 +93,7 @@ function judgeAddress(
   const target = {
     address,
     port,
-    place: placeOf(placesOf(view.NodeAddresses ?? [], reported('tasks')), address),
+    place: placeOf(placesOf([...(view.NodeAddresses ?? []), ...own], reported('tasks')), address),
   };
   const what = `${address} is ${describePlace(target.place)}, and the outbound rules of namespace "${Namespace}"`;
   return allowsEgress(rules, target)

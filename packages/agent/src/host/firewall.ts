@@ -80,7 +80,7 @@ export function checkFirewall(facts: FirewallFacts): {
       kind: 'exposure',
       id: 'published-ports',
       what,
-      fix: `serai network close <job>, or ${allowListSetting}`,
+      fix: `find their jobs with "serai network ports", then: serai network close -namespace=<namespace> <job>, or ${allowListSetting}`,
     });
   }
   return { conditions, notes };

@@ -198,7 +198,7 @@ export const tenantChecks: readonly SecurityCheck[] = [
     find: ({ openPorts = [] }) =>
       openPorts.map(({ Namespace, JobID, Labels }) => ({
         where: `job ${Namespace}/${JobID}`,
-        what: `these ports are open to everyone: ${Labels?.join(', ')}`,
+        what: `unless another limit applies, these ports are open to everyone: ${Labels?.join(', ')}`,
         fix: `check who needs them with "serai network ports", then: serai network close -namespace=${Namespace} ${JobID}`,
       })),
   },

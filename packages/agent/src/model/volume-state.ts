@@ -19,7 +19,7 @@ export interface VolumeLifecycle {
     readonly EndedMs: number;
     readonly Failure?: FetchFailure;
   } | null;
-  readonly Backups: readonly { readonly ID: string }[];
+  readonly Backups: readonly { readonly ID: string; readonly IsOfRecipe?: boolean }[];
 }
 
 /** A volume's state. Its hold, files and dump change independently. */

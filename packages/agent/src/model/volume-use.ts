@@ -12,6 +12,7 @@ import {
 } from '@serai/api';
 import { allocIndex, findTaskGroup } from './alloc.ts';
 import { records } from './drivers/request-values.ts';
+import { isReservedForDump, type VolumeLifecycle, volumeState } from './volume-state.ts';
 
 /** The modes of a task's `backup` block. Where the writers of a volume disagree, the earliest wins. */
 export const backupModes: readonly string[] = ['dump', 'stop', 'freeze', 'live', 'off'];
@@ -137,9 +138,20 @@ export function backupBlockOf({ task, label, readOnly }: VolumeUse): TaskBackup 
 export const runsDatabase = ({ task, readOnly }: VolumeUse, database?: VolumeDatabase | null): boolean =>
   !readOnly && task.Name === database?.Task;
 
-/** Whether a task can load a dump into a volume, with its `backup` block or with the recipe of the volume's database. */
-export const canLoadDump = (use: VolumeUse, volume: { readonly Database?: VolumeDatabase | null }): boolean =>
-  backupBlockOf(use)?.Mode === 'dump' || runsDatabase(use, volume.Database);
+/**
+ * Whether a task can load a dump into a volume, by default the one that the volume waits for. Without a `backup` block,
+ * it has the recipe of the volume's database, which would load another command's dump into the wrong database.
+ */
+export function canLoadDump(
+  use: VolumeUse,
+  volume: VolumeLifecycle & { readonly Database?: VolumeDatabase | null },
+  given?: VolumeLifecycle['Backups'][number],
+): boolean {
+  if (backupBlockOf(use)?.Mode === 'dump') return true;
+  const awaited = isReservedForDump(volume) && volumeState(volume).deferral?.Backup;
+  const dump = given ?? volume.Backups.find(({ ID }) => ID === awaited);
+  return runsDatabase(use, volume.Database) && (!dump || dump.IsOfRecipe === true);
+}
 
 /** Returns how a volume is backed up, given its uses. A task without a `backup` block follows those with one. */
 export function backupPolicyOf(

@@ -306,7 +306,8 @@ async function copyVolumes(run: Run, sources: readonly Source[]): Promise<void> 
     } else if (result) {
       const { Backup: ID, Bytes, Mode, Pause } = result;
       const origin = source.row.ReplicaOf && { ReadFrom: reader.row.ID };
-      await recordBackup(run, source.row, { ID, Time, Bytes, Mode, Pause, ...origin }, result);
+      const maker = Mode === 'dump' && (result.Database || reader.hasImpliedRecipe) && { IsOfRecipe: true };
+      await recordBackup(run, source.row, { ID, Time, Bytes, Mode, Pause, ...origin, ...maker }, result);
     } else await recordMissing(run, source);
     if (result?.Problem)
       await run.warnIncomplete(

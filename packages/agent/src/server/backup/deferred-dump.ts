@@ -10,12 +10,12 @@ import {
   type VolumeUse,
   volumeState,
 } from '#model';
-import { activeRelocation, type BackupSourceRow, type StateReader, volumeNodeId } from '#state';
+import { activeRelocation, type BackupSourceRow, type RecordedBackup, type StateReader, volumeNodeId } from '#state';
 import { siblingsOf } from '../volumes/replicas/replica-set.ts';
 import { groupsUsing, type Source, sourceOf, type UsingGroup } from '../volumes/sources.ts';
 
-const hasLoader = (uses: readonly VolumeUse[], row: BackupSourceRow): boolean =>
-  uses.some((use) => canLoadDump(use, row));
+const hasLoader = (uses: readonly VolumeUse[], row: BackupSourceRow, dump?: RecordedBackup): boolean =>
+  uses.some((use) => canLoadDump(use, row, dump));
 const hasInstances = ({ group }: UsingGroup): boolean => group.Count > 0;
 /** Returns the groups that use a volume, except one-off runs: they have a `backup` block, but run another command. */
 const lastingGroups = (state: StateReader, row: BackupSourceRow): UsingGroup[] =>
@@ -29,12 +29,12 @@ export const awaitsJob = (state: StateReader, { row }: Source): boolean =>
 export const dumpLoader = (state: StateReader, row: BackupSourceRow): UsingGroup | undefined =>
   lastingGroups(state, row).find(({ group, index, uses }) => index < group.Count && hasLoader(uses, row));
 
-/** Whether jobs would write to a volume although none of them can load a dump. */
-export function lacksRestoreCommand(state: StateReader, row: BackupSourceRow): boolean {
+/** Whether jobs would write to a volume although none of them can load this dump. */
+export function lacksRestoreCommand(state: StateReader, row: BackupSourceRow, dump: RecordedBackup): boolean {
   const groups = lastingGroups(state, row);
   return (
     groups.filter(hasInstances).some(({ uses }) => uses.some(({ readOnly }) => !readOnly)) &&
-    !groups.some(({ uses }) => hasLoader(uses, row))
+    !groups.some(({ uses }) => hasLoader(uses, row, dump))
   );
 }
 
@@ -49,8 +49,8 @@ export const runningUses = (state: StateReader, row: BackupSourceRow): VolumeUse
     );
 
 /** Whether a task runs that can load a dump into a volume. */
-export const isLoaderRunning = (state: StateReader, row: BackupSourceRow): boolean =>
-  hasLoader(runningUses(state, row), row);
+export const isLoaderRunning = (state: StateReader, row: BackupSourceRow, dump?: RecordedBackup): boolean =>
+  hasLoader(runningUses(state, row), row, dump);
 
 /** Returns a volume if it has a deferred dump, its node is ready, and no move or restore is under way. */
 export function loadableVolume(state: StateReader, id: string): BackupSourceRow | undefined {

@@ -104,7 +104,8 @@ export function chooseBackup(state: StateReader, source: Source, wanted: string)
       `the other members would wait for ${labelOf(row)}, which no instance uses: first scale group ${surplus.group.Name} to ${surplus.index + 1}`,
     );
 
-  if (row.Backups.find(({ ID }) => ID === id)?.Mode === 'dump' && lacksRestoreCommand(state, row))
+  const backup = row.Backups.find(({ ID }) => ID === id);
+  if (backup?.Mode === 'dump' && lacksRestoreCommand(state, row, backup))
     throw new AppError(
       'invalid',
       `backup ${id} is a dump, which the volume's job cannot load: first give its task the backup recipe or restore_command again`,

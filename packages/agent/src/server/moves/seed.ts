@@ -149,11 +149,11 @@ function requireNamed(pairs: readonly SeedPair[], asIs: readonly string[]): void
 }
 
 /** Lets the target's task load a dump with the source's recipe. @throws AppError unless a task runs that can load it */
-function prepareLoad(tx: Tx, { to: { source, use }, from }: SeedPair): void {
+function prepareLoad(tx: Tx, { to: { source, use }, from }: SeedPair, dump: RecordedBackup): void {
   const { Database } = from.row;
   const needsRecipe = !source.row.Database && backupBlockOf(use)?.Mode !== 'dump';
   updateBackupSource(tx, source.row, needsRecipe && Database ? { Database } : {});
-  if (!isLoaderRunning(tx, sourceOf(tx, source.row).row))
+  if (!isLoaderRunning(tx, sourceOf(tx, source.row).row, dump))
     throw new AppError(
       'conflict',
       `no task that can load a dump runs on ${labelOf(source.row)}: start its database, with the same backup settings as that of ${labelOf(from.row)}`,
@@ -180,7 +180,7 @@ export function startSeeding(
   const lock = `seed/${stamp.uuid()}`;
   return pairs.map((pair) => {
     const backup = chooseSeed(pair);
-    if (backup.Mode === 'dump') prepareLoad(tx, pair);
+    if (backup.Mode === 'dump') prepareLoad(tx, pair, backup);
     const sources = [sourceOf(tx, pair.to.source.row)];
     const copyOf = { id: pair.from.row.ID, lock };
     const { ID } = startRelocation(

@@ -51,6 +51,8 @@ export interface RecordedBackup extends BackupEntry {
   readonly IsInterim?: boolean;
   /** Of a replicated volume, the ID of the member that was read. */
   readonly ReadFrom?: string;
+  /** Whether it is a dump that a recipe has made. Any other dump needs a `backup` block to be loaded. */
+  readonly IsOfRecipe?: boolean;
 }
 
 /** How a volume is backed up. */

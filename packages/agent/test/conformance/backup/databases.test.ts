@@ -222,3 +222,43 @@ test('a move has its destination check the measured size before anything is copi
   assert.match(await scene.errorsOf(move), /does not fit/);
   assert.deepEqual(scene.orders('copy'), []);
 });
+
+const ownCommands = { Mode: 'dump', DumpCommand: ['dump'], RestoreCommand: ['load'] };
+
+test("an image's recipe never loads the dump of the job's own command", async (t) => {
+  const { scene, machine, id } = await production(t, ownCommands);
+  machine.findings = {};
+  await scene.backUp();
+  const [dump] = (await scene.source(id)).Backups ?? [];
+
+  await scene.cluster.run(database());
+  await scene.pass(20_000);
+  machine.findings = { Database };
+  await scene.backUp();
+  await assert.rejects(scene.restore(id, dump?.ID), /restore_command again/);
+
+  await scene.cluster.stopJob('db');
+  await scene.pass(10_000);
+  await scene.restore(id, dump?.ID);
+  await scene.cluster.run(database());
+  await scene.pass(20_000);
+  assert.deepEqual([machine.disk.get(id), scene.hosts], ['', []]);
+
+  await scene.cluster.run(database(ownCommands));
+  await scene.pass(20_000);
+  assert.equal(machine.disk.get(id), 'loaded rows');
+});
+
+test("a seed does not give the dump of a job's own command to an image's recipe", async (t) => {
+  const scene = await Scene.start(t);
+  await runWith(scene, 'shop', { rows: '/data' }, ownCommands);
+  await scene.setUp();
+  await scene.backUp();
+  await runWith(scene, 'staging', { tests: '/data' });
+  scene.machines[0].before = async ({ Mode }) => {
+    scene.machines[0].findings = Mode === 'dump' ? {} : { Database };
+  };
+  const volume = [...scene.cluster.state.list('hostVolumes')].find(({ Name }) => Name === 'tests');
+  assert.equal(await scene.errorsOf(scene.startBackup(must(volume, 'volume').ID)), '');
+  await assert.rejects(seedShop(scene, 'staging', ['rows']), /with the same backup settings/);
+});

@@ -21,12 +21,14 @@ import { volumeToRead } from '../volumes/replicas/replica-health.ts';
 import { siblingsOf } from '../volumes/replicas/replica-set.ts';
 import {
   backupSets,
+  hasUnprovenRecipe,
   labelOf,
   lastUserOf,
   type Source,
   sourceOf,
   stateSourceRow,
   storedSources,
+  withoutUnprovenRecipe,
 } from '../volumes/sources.ts';
 import { requireNoErrors } from './child-operations.ts';
 import { awaitsJob } from './deferred-dump.ts';
@@ -129,7 +131,7 @@ async function recordFailure(run: BackupRun, sources: readonly Source[], error: 
   for (const { row } of sources)
     await run.save(
       (tx, { nowMs }) =>
-        void updateBackupSource(tx, row, backupFailureChange(sourceOf(tx, row), error, nowMs)),
+        void updateBackupSource(tx, row, backupFailureChange(withoutUnprovenRecipe(sourceOf(tx, row)), error, nowMs)),
     );
 }
 
@@ -205,7 +207,7 @@ async function recordBackup(
         CleanedMs: stored.CleanedMs || stamp.nowMs,
         Error: '',
         FailingSinceMs: 0,
-        Backoff: null,
+        Backoff: (backup.Mode === 'dump' && hasUnprovenRecipe(source) && stored.Backoff) || null,
         ...findingsChange(stored, findings, stamp.nowMs),
       };
     });
@@ -218,6 +220,11 @@ async function copySet(run: Run, sources: readonly Source[]): Promise<void> {
   if (sources[0]?.mode !== 'dump') return await copyVolumes(run, sources);
   const { row, hasImpliedRecipe } = sources[0];
   const current = (): Source[] => [sourceOf(run.context.store.snapshot(), row)];
+  // The schedule tries the files of a busy database again only after its backoff.
+  const skipsFiles =
+    hasUnprovenRecipe(sources[0]) &&
+    run.args.Cause === 'schedule' &&
+    run.context.clock.nowMs() < (row.Backoff?.UntilMs ?? 0);
   try {
     await dumpBetweenMigrations(run, {
       row,
@@ -225,15 +232,15 @@ async function copySet(run: Run, sources: readonly Source[]): Promise<void> {
       onStarved: (why) => recordFailure(run, sources, new AppError('conflict', why)),
     });
   } catch (error) {
-    if (!hasImpliedRecipe || !['dump-failed', 'dump-stalled'].includes(backupFaultOf(error) ?? ''))
+    if (!hasImpliedRecipe || skipsFiles || !['dump-failed', 'dump-stalled'].includes(backupFaultOf(error) ?? ''))
       throw error;
     await saveSource(run, row, { ProvenBasis: '', RecipeObstacle: AppError.from(error).message });
   }
 
   const { ProvenBasis, RecipeObstacle } = sourceOf(run.context.store.snapshot(), row).row;
-  if (!hasImpliedRecipe || ProvenBasis) return;
-  await run.warn(`The files of ${labelOf(row)} are backed up instead of a dump: ${RecipeObstacle}`);
-  await copyVolumes(run, current());
+  if (!hasImpliedRecipe || skipsFiles || ProvenBasis) return;
+  await run.warn(`The files of ${labelOf(row)} are backed up instead of a dump: ${RecipeObstacle || 'its recipe is not proven'}`);
+  await copyVolumes(run, current().map(withoutUnprovenRecipe));
 }
 
 /** A volume whose record gets a backup, and the one that is read for it. They differ only among replicas. */

@@ -110,6 +110,7 @@ function viewOf(state: StateReader, source: Source, nowMs: number): BackupSource
     ...(RehearsalError && !source.policy.SkipRehearsal && { RehearsalError }),
     ...(RehearsalObstacle && !source.policy.SkipRehearsal && { RehearsalObstacle }),
     ...(needsRecipeTrial(source) &&
+      !source.hasImpliedRecipe &&
       source.row.RecipeObstacle && { RecipeObstacle: source.row.RecipeObstacle }),
     Generation: source.row.Generation,
     Interval: source.policy.Interval ?? 0,

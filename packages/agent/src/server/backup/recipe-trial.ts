@@ -2,14 +2,16 @@
 // Tries the recipe of a volume's image in a rehearsal. The volume is backed up as files until that succeeds.
 
 import { AppError } from '#base';
-import { labelOf, type Source } from '../volumes/sources.ts';
+import { labelOf, type Source, withoutUnprovenRecipe } from '../volumes/sources.ts';
 import { dumpBetweenMigrations } from './dump-preemption.ts';
 import { NodeOrder, orderCall, orderedVolume, whileReconnecting } from './node-order.ts';
 import { type BackupRun, saveSource } from './operation.ts';
 
 /** Whether a volume may hold a database without a recipe. Only a successful backup shows which one. */
-export const needsRecipeTrial = ({ row, mode, mayImplyRecipe }: Source): boolean =>
-  mayImplyRecipe && mode === 'freeze' && Boolean(row.Database ?? row.Backoff);
+export const needsRecipeTrial = (source: Source): boolean =>
+  source.mayImplyRecipe &&
+  withoutUnprovenRecipe(source).mode === 'freeze' &&
+  Boolean(source.row.Database ?? source.row.Backoff);
 
 /** Has a volume's node dump its database and restore that on the side, and records the outcome. */
 export async function tryRecipe(run: BackupRun, { row, nodeId }: Source): Promise<void> {
@@ -39,7 +41,7 @@ export async function tryRecipe(run: BackupRun, { row, nodeId }: Source): Promis
     const RecipeObstacle = AppError.from(error).message;
     await saveSource(run, row, { RecipeObstacle });
     await run.log(
-      `The recipe for ${label} did not pass its rehearsal, so its files are backed up: ${RecipeObstacle}`,
+      `The recipe for ${label} did not pass its rehearsal: ${RecipeObstacle}`,
     );
   }
 }

@@ -6,7 +6,7 @@ import { applyRetention, backupFaultOf } from '#backup';
 import { AppError, backoffMs } from '#base';
 import { lacksDump, volumeState } from '#model';
 import type { BackupSettingsRow, BackupSourceRow, RecordedBackup } from '#state';
-import type { Source } from '../volumes/sources.ts';
+import { backoffOf, type Source } from '../volumes/sources.ts';
 
 /** How long the schedule skips a volume whose pause was too long. */
 const pauseBackoff = { minMs: 6 * 3_600_000, maxMs: 7 * 86_400_000 };
@@ -77,10 +77,6 @@ export function findingsChange(
     ...(Basis && Basis !== row.Basis && { Basis, ChangedMs: row.ChangedMs || nowMs }),
   };
 }
-
-/** Returns a volume's backoff after backups that paused it for too long, unless its policy has changed since. */
-export const backoffOf = ({ row: { Backoff }, policy }: Source): BackupSourceRow['Backoff'] =>
-  Backoff?.Policy.Mode === policy.Mode && Backoff.Policy.MaxPause === policy.MaxPause ? Backoff : null;
 
 /** Returns the change to a backup source's record after a failed backup. Too long a pause also starts a backoff. */
 export function backupFailureChange(source: Source, error: unknown, nowMs: number): Partial<BackupSourceRow> {

@@ -5,9 +5,9 @@ import { isBeingDeleted, volumeState } from '#model';
 import { type BackupSettingsRow, type OperationRow, openOperations, type StateReader } from '#state';
 import { healthyUser } from '../volumes/replicas/replica-health.ts';
 import { siblingsOf } from '../volumes/replicas/replica-set.ts';
-import { createdMs, groupsUsing, type Source, sourceOf } from '../volumes/sources.ts';
+import { backoffOf, createdMs, groupsUsing, type Source, sourceOf } from '../volumes/sources.ts';
 import { awaitsJob, runningUses } from './deferred-dump.ts';
-import { backoffOf, includesBackup } from './records.ts';
+import { includesBackup } from './records.ts';
 
 /** Maximum number of backups and verifications that start together, half of them on one machine. The others wait. */
 const maxBackupsAtOnce = 4;

@@ -100,8 +100,8 @@ export function sourceOf(state: StateReader, known: BackupSourceRow): Source {
   const uses = users.flatMap(allocVolumeUses).filter((use) => isUseOf(use, row));
   const declared = (uses.every(({ readOnly }) => readOnly) && row.Policy) || backupPolicyOf(uses);
   const mayImplyRecipe = nodeSupports(state.node(nodeId), 'imageRecipes') && allowsImpliedRecipe(row, users);
-  const hasImpliedRecipe =
-    mayImplyRecipe && Boolean(row.ProvenBasis) && uses.some((use) => runsDatabase(use, row.Database));
+  const needsDumps = Boolean(row.ProvenBasis || backoffOf({ row, policy: declared }));
+  const hasImpliedRecipe = mayImplyRecipe && needsDumps && uses.some((use) => runsDatabase(use, row.Database));
   const policy = hasImpliedRecipe ? { ...declared, Mode: 'dump' } : declared;
   const isUnwanted = row.Kind === 'static' && !uses.some((use) => backupBlockOf(use));
   const volume = row.Kind === 'host' && nodeId !== '' ? state.hostVolume(row.ID) : undefined;
@@ -125,6 +125,20 @@ export function sourceOf(state: StateReader, known: BackupSourceRow): Source {
     isCovered,
   };
 }
+
+/** Returns a volume's backoff after backups that paused it for too long, unless its policy has changed since. */
+export const backoffOf = ({ row: { Backoff }, policy }: Pick<Source, 'row' | 'policy'>): BackupSourceRow['Backoff'] =>
+  Backoff?.Policy.Mode === policy.Mode && Backoff.Policy.MaxPause === policy.MaxPause ? Backoff : null;
+
+/** Whether a database is dumped only because backups of its files pause it for too long. */
+export const hasUnprovenRecipe = ({ row, hasImpliedRecipe }: Source): boolean =>
+  hasImpliedRecipe && !row.ProvenBasis;
+
+/** Returns a source as it is without an unproven recipe. */
+export const withoutUnprovenRecipe = (source: Source): Source =>
+  hasUnprovenRecipe(source) && source.mode === 'dump'
+    ? { ...source, mode: 'freeze', policy: { ...source.policy, Mode: 'freeze' }, hasImpliedRecipe: false }
+    : source;
 
 /** Whether one task writes to a volume, and no other task of its allocation to one that must be of the same moment. */
 function allowsImpliedRecipe(row: BackupSourceRow, users: readonly Allocation[]): boolean {

@@ -90,6 +90,26 @@ test('a database that is too busy for a backup of its files gets its recipe', as
   assert.deepEqual(await modes(), ['dump']);
 });
 
+test('a busy database that loses its proof still gets dumps, until its files can be backed up', async (t) => {
+  const { scene, machine, after, modes } = await production(t);
+  await scene.backUp();
+  await after(300_000);
+  let freezes = 0;
+  machine.findings = { Database, Basis: 'another work_mem' };
+  machine.before = async ({ Action, Mode }) => {
+    if (Action === 'try-recipe') throw backupError('not-restorable', 'it lacks a setting');
+    if (Action === 'backup' && Mode === 'freeze' && ++freezes < 3) throw backupError('pause-too-long', 'busy');
+  };
+  for (const ms of [hourMs, hourMs, hourMs]) await after(ms);
+  assert.deepEqual([await modes(), freezes], [['dump', 'dump', 'dump', 'freeze'], 1]);
+  assert.deepEqual(await scene.attention(), ['medium backup-wrong-recipe data']);
+
+  for (const ms of [6 * hourMs, 7 * hourMs]) await after(ms);
+  assert.deepEqual([(await modes())?.length, freezes], [6, 2]);
+  await after(6 * hourMs);
+  assert.deepEqual([(await modes())?.[0], await scene.attention()], ['freeze', []]);
+});
+
 test('a backup block keeps the recipe of the image away', async (t) => {
   const { scene, after } = await production(t, { Mode: 'freeze' });
   await scene.backUp();

@@ -17,11 +17,12 @@ import { dumpLoader } from '../../backup/deferred-dump.ts';
 import { migrationOn } from '../../backup/dump-preemption.ts';
 import { restoreAgainCommand } from '../../backup/dump-waits.ts';
 import { withBackupName } from '../../backup/operation.ts';
-import { backoffOf } from '../../backup/records.ts';
 import { intervalMsOf, lateness, skipReason } from '../../backup/schedule.ts';
 import { rehearsalIntervalOf } from '../../backup/target.ts';
 import {
+  backoffOf,
   createdMs,
+  hasUnprovenRecipe,
   isBackedUp,
   labelOf,
   type Source,
@@ -74,7 +75,7 @@ export function backupIssues(state: StateReader): readonly Issue[] {
     ...kept,
     ...unloaded,
     ...withoutBlock(state, all),
-    ...volumes.filter(({ row }) => row.RecipeProblem).map(wrongRecipe),
+    ...volumes.filter((source) => source.row.RecipeProblem || hasUnprovenRecipe(source)).map(wrongRecipe),
     ...volumes.flatMap((source) => rehearsalIssues(source, settings)),
     ...[sourceOf(state, stateSourceRow(state)), ...volumes].flatMap((source) =>
       issuesOf(state, source, settings),
@@ -115,7 +116,9 @@ const wrongRecipe = ({ row }: Source): Issue => ({
   ...ofKind('backup-wrong-recipe'),
   ...volumeSubject(row),
   what: `The recipe of ${labelOf(withBackupName(row))} does not suit its database`,
-  why: row.RecipeProblem ?? '',
+  why:
+    row.RecipeProblem ||
+    `a backup of its files pauses it for too long, so it gets dumps, which may be incomplete: ${row.RecipeObstacle || 'the recipe has not passed a rehearsal'}`,
   next: 'change its backup policy, then back it up',
   sinceMs: 0,
 });

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Which of a node's volumes a task group uses, and how its tasks want them backed up.
 
+import { posix } from 'node:path';
 import {
   type Allocation,
   type Job,
@@ -29,12 +30,14 @@ export interface VolumeUse {
   readonly name: string;
   readonly task: Task;
   readonly readOnly: boolean;
-  /** Where the task mounts it, as written. */
+  /** Where the task mounts it, without redundant slashes. */
   readonly targets: readonly string[];
 }
 
 /** Stands for the index in the name of a `per_alloc` volume. */
 const indexVariable = '${NOMAD_ALLOC_INDEX}';
+
+const normalized = (path: string): string => posix.normalize(path).replace(/(.)\/$/, '$1');
 
 /** Returns the volumes that a group's tasks use, as the job declares them. */
 export function declaredVolumes(group: TaskGroup): VolumeUse[] {
@@ -51,9 +54,8 @@ function hostUses({ Volumes, Tasks }: TaskGroup): VolumeUse[] {
       // raw_exec can't mount a volume, but reaches it by its path on the node.
       if (mounts.length === 0 && task.Driver !== 'raw_exec') return [];
       const readOnly = ReadOnly || (mounts.length > 0 && mounts.every((mount) => mount.ReadOnly));
-      return [
-        { kind: 'host', label, name, task, readOnly, targets: mounts.map(({ Destination }) => Destination) },
-      ];
+      const targets = mounts.map(({ Destination }) => normalized(Destination));
+      return [{ kind: 'host', label, name, task, readOnly, targets }];
     });
   });
 }
@@ -83,7 +85,7 @@ function dockerUses(task: Task): VolumeUse[] {
 
   return [...mounts, ...entries].flatMap(({ name, target, readOnly }): VolumeUse[] =>
     typeof name === 'string' && name !== '' && !name.startsWith('/')
-      ? [{ kind: 'docker', label: name, name, task, readOnly, targets: [target] }]
+      ? [{ kind: 'docker', label: name, name, task, readOnly, targets: [normalized(target)] }]
       : [],
   );
 }

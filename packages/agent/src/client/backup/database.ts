@@ -10,6 +10,9 @@ import { impliedRecipe, mountOf, type VolumeTask } from './volume-tasks.ts';
 
 type Search = CommandRun & { readonly volume: OrderedVolume };
 
+/** The directory of the scripts that the official images run on an empty volume. */
+const initDirectory = '/docker-entrypoint-initdb.d';
+
 /** Returns the running task that can dump a volume. One of an official image gets that image's recipe. */
 export async function findDatabase(
   tasks: readonly VolumeTask[],
@@ -34,8 +37,23 @@ export async function readSettings(of: VolumeTask, asked: AskedTask, search: Sea
   const use = allocVolumeUses(of.runner.alloc).find(
     (each) => each.task.Name === of.task.name && isUseOf(each, search.volume),
   );
-  const output = await askDatabase(asked, ['settings', use?.targets[0] ?? ''], search);
+  const output = await askDatabase(asked, ['settings', use?.targets[0] ?? '', initDirectory], search);
   return output.split('\n').filter(Boolean).sort();
+}
+
+/** Whether a line of the settings names an object that a dump holds, and that may come and go at any time. */
+export const isDumpedObject = (line: string): boolean => /^(account|database|extension) /.test(line);
+
+/** Returns what an image's recipe has to be proven with: the settings, and the variables that set up an empty database. */
+async function readPremises(of: VolumeTask, search: Search): Promise<string[]> {
+  const settings = await readSettings(of, of, search).catch(() => []);
+  // The digest is stored unencrypted, so a value that may be a secret counts only as being set.
+  const isPublic = (name: string): boolean =>
+    /^(POSTGRES_|PG|MYSQL_|MARIADB_)/.test(name) && !/PASSWORD|PWD/.test(name);
+  const variables = Object.entries(of.task.env ?? {})
+    .filter(([name, value]) => value !== '' && !/^(NOMAD|SERAI)_/.test(name))
+    .map(([name, value]) => (isPublic(name) ? `${name}=${value}` : name));
+  return [...settings.filter((line) => !isDumpedObject(line)), ...variables.sort()];
 }
 
 /** Describes a volume's database for the leader, which rehearses the first backup with a new `Basis`. */
@@ -46,8 +64,8 @@ export async function describeDatabase(
   const { task, block, isImplied } = of;
   const image = await task.inspectImage().catch(() => undefined);
   const commands = block && (recipeCommands(block) ?? block);
-  const settings = isImplied && search.isDump ? await readSettings(of, of, search).catch(() => []) : [];
-  const basis = [search.isDump, image?.id, commands?.DumpCommand, commands?.RestoreCommand, settings];
+  const premises = isImplied && search.isDump ? await readPremises(of, search) : [];
+  const basis = [search.isDump, image?.id, commands?.DumpCommand, commands?.RestoreCommand, premises];
   return {
     Basis: createHash('sha256').update(JSON.stringify(basis)).digest('hex').slice(0, 16),
     ...(block?.Recipe && { Database: { Recipe: block.Recipe, Task: task.name } }),

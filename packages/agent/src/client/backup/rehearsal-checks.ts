@@ -7,7 +7,7 @@ import { buffer } from 'node:stream/consumers';
 import type { OrderedVolume } from '@serai/api';
 import { backupError } from '#backup';
 import { counted } from '#base';
-import { readSettings } from './database.ts';
+import { isDumpedObject, readSettings } from './database.ts';
 import { type DumpTask, withDump } from './dump.ts';
 import { compareDumps, measureDump } from './dump-comparison.ts';
 import { compareFacts, parseFactsComment } from './dump-facts.ts';
@@ -22,6 +22,10 @@ interface Loaded extends CommandRun {
   readonly file: string;
   /** Whether the dump was made just now, to try the recipe of an image. Later dumps must have the same `Basis`. */
   readonly isTrial: boolean;
+  /** In a trial, the source's settings before the dump. */
+  readonly ofSource: readonly string[];
+  /** With the recipe of an image, the copy's settings before the load. */
+  readonly ofEmptyCopy: readonly string[];
 }
 
 /** Returns what was checked. @throws AppError `not-restorable` if the copy lacks something */
@@ -37,18 +41,16 @@ export async function checkLoaded(loaded: Loaded): Promise<string[]> {
     `the restored database differs from its source in ${counted(lacking.length, 'fact')}`,
   );
 
+  if (loaded.isTrial && count === 0)
+    throw backupError('not-restorable', 'the facts of the database could not be read, so nothing proves its dump');
+
   // Nobody has chosen to give up the volume's other contents.
-  if (loaded.isTrial) {
-    const ofCopy = await readSettings(original, copy, loaded);
-    const ofOriginal = await readSettings(original, original, loaded);
-    const lost = ofOriginal.filter((line) => !ofCopy.includes(line));
-    const added = ofCopy.filter((line) => !ofOriginal.includes(line)).map((line) => `only restored: ${line}`);
+  if (original.isImplied)
     await requireNone(
       copy,
-      [...lost, ...added],
+      await differingSettings(loaded),
       'the volume has settings or files that a dump does not hold',
     );
-  }
 
   const { isComplete, text } = compareDumps(
     await measureDump(createReadStream(file, { signal, end: size - bytes - 1 })),
@@ -61,6 +63,19 @@ export async function checkLoaded(loaded: Loaded): Promise<string[]> {
       ? `it matches ${counted(count, 'fact')} of its source`
       : 'the backup has no facts of its source to compare',
   ];
+}
+
+/** Returns the settings that a restore loses or adds. After a trial, the `Basis` covers all but the dumped objects. */
+async function differingSettings(loaded: Loaded): Promise<string[]> {
+  const { original, copy, isTrial, ofSource, ofEmptyCopy } = loaded;
+  const restored = new Set(await readSettings(original, copy, loaded));
+  const present = new Set(await readSettings(original, original, loaded));
+  const lost = ofSource.filter((line) => present.has(line) && !restored.has(line));
+  // The source may have dropped an object since the dump. Only one that an init script creates would always come back.
+  const added = [...restored].filter(
+    (line) => !present.has(line) && (isDumpedObject(line) ? ofEmptyCopy.includes(line) : isTrial),
+  );
+  return [...lost, ...added.map((line) => `only restored: ${line}`)];
 }
 
 /** Throws if there are differences. They name tables and files, so only the task's output has them. */

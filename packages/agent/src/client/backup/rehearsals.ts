@@ -12,6 +12,7 @@ import { diskLevel } from '#runtime';
 import { hasAmpleSpace } from '../disk-pressure/eviction-plan.ts';
 import type { TaskDrivers } from '../options.ts';
 import type { ScratchProcess } from '../task-runner/task-process.ts';
+import { readSettings } from './database.ts';
 import { downloadDump, downloadFiles } from './download.ts';
 import { type DumpTask, dumpingTask, loadDump, withDumpAndFacts } from './dump.ts';
 import { watchSpace } from './free-space.ts';
@@ -107,23 +108,23 @@ export class Rehearsals {
   async #restoreDump(session: Session, { path, tasks }: Original, directory: string): Promise<string[]> {
     const { clock } = this.#deps;
     const { order, volume, signal, step } = session;
-    const { misplaced, unsupported } = await recipeProblems([requireDockerDumpTask(tasks())], {
-      ...session,
-      clock,
-    });
+    const run = { volume, clock, signal };
+    const source = requireDockerDumpTask(tasks());
+    const { misplaced, unsupported } = await recipeProblems([source], run);
     if (misplaced) throw notRehearsed(misplaced);
 
     const file = join(directory, 'dump');
     const isTrial = order.Backup === '';
+    const ofSource = isTrial ? await readSettings(source, source, run) : [];
     if (isTrial) {
-      if (unsupported) throw notRehearsed(unsupported);
+      if (unsupported) throw backupError('not-restorable', unsupported);
       step('dumping');
-      await withDumpAndFacts(tasks(), { clock, signal }, (dump) => writeFile(file, dump, { mode: 0o600 }));
+      await withDumpAndFacts(tasks(), run, (dump) => writeFile(file, dump, { mode: 0o600 }));
     } else await downloadDump(this.#deps.restic, session, file);
 
     step('starting a copy of its task');
     const loader = requireDockerDumpTask(tasks());
-    const { task, block } = loader;
+    const { task, block, isImplied = false } = loader;
     await this.removeScratchContainer();
     await writeFileAtomic(this.#marker, '', { directoryMode: 0o700 });
     const guardSpace = (of: string): ReturnType<typeof spaceGuard> => spaceGuard(of, signal);
@@ -141,6 +142,7 @@ export class Rehearsals {
     const { name, state } = task;
     const copy: DumpTask = {
       block,
+      isImplied,
       task: {
         name,
         state,
@@ -152,11 +154,14 @@ export class Rehearsals {
     };
 
     try {
-      const read = (): AsyncIterable<Uint8Array> => createReadStream(file, { signal });
-      await loadDump({ tasks: () => [copy], read, clock, signal, step, sizeBytes: (await stat(file)).size });
+      const load = { ...run, tasks: () => [copy], step, sizeBytes: (await stat(file)).size };
+      // An empty dump only waits for the init scripts.
+      if (isImplied) await loadDump({ ...load, read: () => [] });
+      const ofEmptyCopy = isImplied ? await readSettings(loader, copy, run) : [];
+      await loadDump({ ...load, read: () => createReadStream(file, { signal }) });
 
       step('checking the result');
-      return await checkLoaded({ volume, original: loader, copy, file, isTrial, clock, signal });
+      return await checkLoaded({ ...run, original: loader, copy, file, isTrial, ofSource, ofEmptyCopy });
     } catch (error) {
       signal.throwIfAborted();
       throw await classifyFailure(error, scratch, loader);

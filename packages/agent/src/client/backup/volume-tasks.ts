@@ -15,6 +15,7 @@ export interface BackedUpAlloc extends Pick<AllocRunner, 'id' | 'alloc' | 'isOve
       TaskRunner,
       | 'name'
       | 'state'
+      | 'env'
       | 'isRunning'
       | 'isFrozen'
       | 'freezer'

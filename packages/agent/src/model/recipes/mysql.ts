@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The scripts of the backup recipes for MariaDB and MySQL.
 
-import { countedRows, type RecipeScripts } from './scripts.ts';
+import { countedRows, initScripts, type RecipeScripts } from './scripts.ts';
 
 const systemSchemas = "('mysql', 'sys', 'information_schema', 'performance_schema')";
 /** Leaves out the image's own accounts: the password of `healthcheck` must match a file on the new volume. */
@@ -34,7 +34,10 @@ const eachNamed = (kind: string, table: string, schema: string, name: string): s
 
 const quotedName = (column: string): string => `'\\\`', REPLACE(${column}, '\\\`', '\\\`\\\`'), '\\\`'`;
 
-/** Prints the queries that print the facts. `update_time` has whole seconds, so a recent one may hide a change. */
+/**
+ * Prints the queries that print the facts. `update_time` has whole seconds, so a recent one may hide a change.
+ * `information_schema` counts as a database, so that an empty server has a fact too.
+ */
 const factQueries = `${eachNamed('view', 'views', 'table_schema', 'table_name')}
 ${eachNamed('routine', 'routines', 'routine_schema', 'routine_name')}
 ${eachNamed('trigger', 'triggers', 'trigger_schema', 'trigger_name')}
@@ -44,7 +47,9 @@ SELECT CONCAT('SELECT CONCAT(', QUOTE(CONCAT('rows of ', table_schema, '.', tabl
     ') FROM (SELECT 1 FROM ', ${quotedName('table_schema')}, '.', ${quotedName('table_name')},
     IF(table_type = 'SYSTEM VERSIONED', ' FOR SYSTEM_TIME ALL', ''), ' LIMIT ${countedRows}) AS sample;')
   FROM information_schema.tables
-  WHERE table_schema NOT IN ${systemSchemas} AND engine IN (SELECT engine FROM information_schema.engines WHERE transactions = 'YES')`;
+  WHERE table_schema NOT IN ${systemSchemas} AND engine IN (SELECT engine FROM information_schema.engines WHERE transactions = 'YES');
+SELECT CONCAT('SELECT ', QUOTE(CONCAT('database ', schema_name, '|1|')), ';') FROM information_schema.schemata
+  WHERE schema_name NOT IN ('mysql', 'sys', 'performance_schema') AND schema_name NOT LIKE '#mysql50#%'`;
 
 /** The recipes `mariadb` and `mysql`. */
 export const mysql: RecipeScripts = {
@@ -108,13 +113,15 @@ fi
 edit -E '/^(\\/\\*!|CREATE )/s/DEFINER=[^ ]+@[^ *]+/DEFINER=CURRENT_USER/' | run "$client" --binary-mode --comments`,
   facts: `ask "SET sql_mode = ''; /*!80003 SET information_schema_stats_expiry = 0 */; ${factQueries}" |
   run "$client" -NBrf --init-command="SET sql_mode = '', lock_wait_timeout = 1"`,
-  // A dump lacks root's passwords, and the authority that has signed the certificates of accounts.
+  // A dump lacks root's accounts, and the authority that has signed the certificates of accounts.
   settings: `directory=$(dirname "$(ask 'SELECT @@datadir')/mysql")
 other_files "$1" "$directory"
+${initScripts}
 (cd "$directory" && find . -name lost+found -prune -o -type f -print) | edit -E -e 's,^[.]/,,' -e '\\@${serversFiles}@d'
 [ ! -e "$directory/mysqld-auto.cnf" ] || cksum "$directory/mysqld-auto.cnf"
 [ "$user" = root ] || fail "only root can dump the accounts"
-ask "SELECT CONCAT('account ', User, '@', Host) FROM mysql.user WHERE User = 'root' OR (${usersAccounts})"
+ask "SELECT CONCAT('login of root@', Host), plugin, ssl_type FROM mysql.user WHERE User = 'root'"
+ask "SELECT CONCAT('account ', User, '@', Host) FROM mysql.user WHERE ${usersAccounts}"
 ask "SELECT CONCAT('database ', schema_name) FROM information_schema.schemata WHERE schema_name NOT LIKE '#mysql50#%'"
 case $(ask 'SELECT VERSION()') in
   *MariaDB*) ;;

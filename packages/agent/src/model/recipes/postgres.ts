@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The scripts of the backup recipe for PostgreSQL.
 
-import { countedRows, type RecipeScripts } from './scripts.ts';
+import { countedRows, initScripts, type RecipeScripts } from './scripts.ts';
 
 /** Prints the facts of one database. Rows that have the same `xmin` as before have not changed. */
 const databaseFacts = `SET lock_timeout = '1s';
@@ -93,6 +93,7 @@ edit -e '/^COPY .* FROM stdin;$/,/^\\\\\\.$/b' -e "$path" -e '1,/^.connect /{' -
 in_each_database "${databaseFacts}"`,
   settings: `directory=$(data_directory)
 other_files "$1" "$directory"
+${initScripts}
 find "$directory/" -mindepth 1 -maxdepth 1 ! -name '.*_history' ! -name lost+found
 ask "SELECT 'pg_ident.conf ' || md5(regexp_replace(pg_read_file(current_setting('ident_file')), '#[^\\n]*|\\s', '', 'g'))"
 ask "SELECT 'account ' || rolname FROM pg_roles"

@@ -16,7 +16,7 @@ const maxKeptShrinks = 4;
 const smallVolumeBytes = 1024 * 1024;
 
 const changedSinceTrial =
-  "its image, settings, accounts or databases have changed since the recipe's rehearsal";
+  "its image, settings, variables or init scripts have changed since the recipe's rehearsal";
 
 /** Whether a backup of the state has the record of a volume's backup. */
 export const includesBackup = (ofState: RecordedBackup, backup: RecordedBackup): boolean =>

@@ -72,7 +72,7 @@ function task(
     serve,
     ask: (script: 'probe' | 'facts' | 'passwords' | 'ownDatabase') =>
       run(recipeScript({ Recipe: recipe }, script) ?? []),
-    settings: () => run([...(recipeScript({ Recipe: recipe }, 'settings') ?? []), join(cwd, 'data')]),
+    settings: () => run([...(recipeScript({ Recipe: recipe }, 'settings') ?? []), join(cwd, 'data'), 'init']),
     dump: () => run(DumpCommand),
     restore: (dump: string, ...args: string[]) => run([...RestoreCommand, ...args], dump),
   };
@@ -166,6 +166,14 @@ test(
         assert.match(before, line);
       server.sh('echo "map root ann" >>data/pg_ident.conf');
       assert.notEqual(server.settings(), before);
+    });
+
+    await t.test('its init scripts', () => {
+      const before = server.settings();
+      server.sh('mkdir init; echo "SELECT 1" >"init/a b.sql"');
+      const withScript = server.settings();
+      server.sh('echo "SELECT 2" >"init/a b.sql"');
+      assert.equal(new Set([before, withScript, server.settings()]).size, 3);
     });
 
     await t.test('a seed', () => {
@@ -365,6 +373,20 @@ test(
   async (t) => {
     const variables = { MYSQL_USER: 'app', MYSQL_PASSWORD: 'initial', MYSQL_DATABASE: 'shop' };
     const server = await mariadb(t, 'word', { MARIADB_ROOT_PASSWORD: 'word', ...variables });
+
+    await t.test('a server without tables has facts', () => {
+      assert.match(server.ask('facts'), /^database information_schema\|1\|$/m);
+    });
+
+    await t.test("how root logs in, which a dump doesn't hold", () => {
+      server.sql("CREATE USER root@'%'");
+      const seen = new Set([server.settings()]);
+      for (const change of ['REQUIRE SSL', `IDENTIFIED WITH ${mysqlBin ? 'sha256_password' : 'unix_socket'}`]) {
+        server.sql(`ALTER USER root@'%' ${change}`);
+        seen.add(server.settings());
+      }
+      assert.equal(seen.size, 3);
+    });
 
     await t.test('its settings', () => {
       const before = server.settings();

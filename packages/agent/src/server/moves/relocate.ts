@@ -55,7 +55,7 @@ import { awaitReady } from './await-ready.ts';
 import { arrivalOn, chooseDestination, placementWarning } from './destination.ts';
 import { pullAhead } from './pull-ahead.ts';
 import { chooseBackup, movedWith, requireMovable, requireRecreatable } from './requests.ts';
-import { recordRestore, rollBackFailedLoad } from './restore-outcome.ts';
+import { cancelRestOfSeed, recordRestore, rollBackFailedLoad } from './restore-outcome.ts';
 import { removeStages, switchOver, undoSwitch } from './switch.ts';
 import {
   destinationRequest,
@@ -108,6 +108,7 @@ export const volumeRestore: typeof volumeMove = {
   onEnd: (tx, ended, { nowMs }) => {
     if (ended.Status === 'succeeded') recordRestore(tx, ended);
     else if (ended.Args.IsDeferred) scheduleLoadRetry(tx, ended, nowMs);
+    else cancelRestOfSeed(tx, ended);
   },
 };
 

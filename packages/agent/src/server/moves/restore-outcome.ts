@@ -6,7 +6,9 @@ import { AppError } from '#base';
 import { deferredDump, lacksDump } from '#model';
 import {
   type BackupSourceRow,
+  cancelOperation,
   type OperationRow,
+  openOperations,
   type Tx,
   updateBackupSource,
   updateOperation,
@@ -48,6 +50,17 @@ export function recordRestore(
       ...(isProof && { RehearsalError: '', RehearsalObstacle: '' }),
     });
   }
+}
+
+/** Begins the lock that the restores of one seed share. */
+export const seedLockPrefix = 'seed/';
+
+const seedLocksOf = ({ Locks }: OperationRow): string[] => Locks.filter((lock) => lock.startsWith(seedLockPrefix));
+
+/** Cancels the restores of a seed that are queued behind one that did not succeed. */
+export function cancelRestOfSeed(tx: Tx, ended: OperationRow): void {
+  for (const { ID, Sequence } of seedLocksOf(ended).flatMap((lock) => openOperations(tx, lock)))
+    if (Sequence > ended.Sequence) cancelOperation(tx, ID, `the ${ended.Description} did not succeed`);
 }
 
 /** Rolls a volume back to its previous data after its dump has failed to load. @throws AppError if that fails too */
@@ -93,7 +106,7 @@ async function startRollback(run: RelocationRun, row: BackupSourceRow, start: St
   if (copy?.Pending) await cleanUpCopy(run, row, copy);
 
   await run.save((tx, stamp) => {
-    updateOperation(tx, run.id, { Locks: [], TakesVolumes: [] });
+    updateOperation(tx, run.id, { Locks: seedLocksOf(run.stored()), TakesVolumes: [] });
     // Outdated members stay stopped without this operation's hold, which would keep the rollback from taking them.
     if (!copy) updateBackupSource(tx, volumeRow(tx, VolumeID), { HeldBy: '' });
     const UndoneLoad = { Backup: run.args.Listing.Backup, Error: run.stored().Error, Index: tx.index };

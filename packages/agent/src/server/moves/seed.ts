@@ -21,6 +21,7 @@ import type { Stamp } from '../core/stamp.ts';
 import { labelOf, type Source, sourceOf, volumeSources } from '../volumes/sources.ts';
 import { startRelocation } from './relocate.ts';
 import { findCopyable, requireReplaceable } from './requests.ts';
+import { seedLockPrefix } from './restore-outcome.ts';
 
 /** A job's writing use of an existing volume. `place` is the same for the counterpart in a job from the same file. */
 interface Mount {
@@ -177,8 +178,12 @@ export function startSeeding(
   stamp: Stamp,
 ): BackupOperation[] {
   requireNamed(pairs, asIs);
-  const lock = `seed/${stamp.uuid()}`;
-  return pairs.map((pair) => {
+  const lock = `${seedLockPrefix}${stamp.uuid()}`;
+  // Only its node can tell whether a dump loads, and a failure cancels the restores after it.
+  const { dumps = [], files = [] } = Object.groupBy(pairs, (pair) =>
+    chooseSeed(pair).Mode === 'dump' ? 'dumps' : 'files',
+  );
+  return [...dumps, ...files].map((pair) => {
     const backup = chooseSeed(pair);
     if (backup.Mode === 'dump') prepareLoad(tx, pair, backup);
     const sources = [sourceOf(tx, pair.to.source.row)];

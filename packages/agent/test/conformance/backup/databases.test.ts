@@ -282,3 +282,21 @@ test("a seed does not give the dump of a job's own command to an image's recipe"
   assert.equal(await scene.errorsOf(scene.startBackup(must(volume, 'volume').ID)), '');
   await assert.rejects(seedShop(scene, 'staging', ['rows']), /with the same backup settings/);
 });
+
+for (const how of ['refused', 'not loaded'])
+  test(`a seed whose dump is ${how} leaves the other volumes as they are`, async (t) => {
+    const scene = await Scene.start(t);
+    const [machine] = scene.machines;
+    await runWith(scene, 'shop', { uploads: '/uploads', rows: '/db' }, { ...ownCommands, Volume: 'rows' });
+    await runWith(scene, 'staging', { files: '/uploads', tests: '/db' }, { ...ownCommands, Volume: 'tests' });
+    await scene.setUp();
+    await scene.backUp();
+    const targets = [...scene.cluster.state.list('hostVolumes')].filter(({ Name }) => /files|tests/.test(Name));
+    for (const { ID } of targets) machine.disk.set(ID, 'test data');
+
+    machine.rejectsDump = true;
+    machine.before = async ({ Action }) => assert.ok(Action !== 'seed' || how !== 'refused');
+    const { Operations } = await seedShop(scene, 'staging', ['uploads', 'rows']);
+    for (const Operation of Operations ?? []) await scene.errorsOf(Promise.resolve({ Operation }));
+    assert.deepEqual(targets.map(({ ID }) => machine.disk.get(ID)), ['test data', 'test data']);
+  });

@@ -131,7 +131,7 @@ export class Stages {
     return true;
   }
 
-  /** Refuses staged files that a commit would copy to another disk, such as Docker's, on which they don't fit. */
+  /** Refuses a commit to another disk, such as Docker's, unless the staged files fit there, and the present ones here. */
   async #requireFinalSpace(session: Session, directory: string): Promise<void> {
     const { volumes } = this.#deps;
     const present = await volumes.find(session.volume);
@@ -142,6 +142,7 @@ export class Stages {
       await measureVolume(await this.#volumeRun(directory, path, session));
     // The present files are set aside first.
     const freed = present ? await sizeOf(present) : 0;
+    await requireSpace(directory, freed);
     await requireSpace(final, (await sizeOf(contentsOf(directory))) - freed, final);
   }
 

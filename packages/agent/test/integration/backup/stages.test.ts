@@ -247,3 +247,15 @@ test("files are not staged for a commit that would fill Docker's own disk", { sk
   };
   assert.deepEqual([await outcomeOf('5M'), await outcomeOf('1M')], ['disk-full', 'staged']);
 });
+
+test('nothing is staged for a volume whose present files could not be set aside', { skip }, async (t) => {
+  const node = testNode(t);
+  const staging = join(node.root, 'staging');
+  node.sh(`mkdir ${staging}; mount -t tmpfs -o size=4m staging ${staging}`);
+  using _mounted = { [Symbol.dispose]: () => void node.sh(`umount -l ${staging}`) };
+  const outcomeOf = async (size: string) => {
+    node.sh(`head -c ${size} /dev/urandom >rows`);
+    return (await node.run({ Action: 'stage', Backup: 'empty' })).outcome;
+  };
+  assert.deepEqual([await outcomeOf('5M'), await outcomeOf('1M')], ['disk-full', 'staged']);
+});

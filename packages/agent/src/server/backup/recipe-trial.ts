@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Tries the recipe of a volume's image in a rehearsal. The volume is backed up as files until that succeeds.
 
+import { backupFaultOf } from '#backup';
 import { AppError } from '#base';
 import { labelOf, type Source, withoutUnprovenRecipe } from '../volumes/sources.ts';
 import { dumpBetweenMigrations } from './dump-preemption.ts';
@@ -13,8 +14,8 @@ export const needsRecipeTrial = (source: Source): boolean =>
   withoutUnprovenRecipe(source).mode === 'freeze' &&
   Boolean(source.row.Database ?? source.row.Backoff);
 
-/** Has a volume's node dump its database and restore that on the side, and records the outcome. */
-export async function tryRecipe(run: BackupRun, { row, nodeId }: Source): Promise<void> {
+/** Has a volume's node dump its database and restore that on the side, and records the outcome. Returns why it couldn't, or ''. */
+export async function tryRecipe(run: BackupRun, { row, nodeId }: Source): Promise<string> {
   const label = labelOf(row);
   const order = {
     NodeID: nodeId,
@@ -40,8 +41,10 @@ export async function tryRecipe(run: BackupRun, { row, nodeId }: Source): Promis
     run.signal.throwIfAborted();
     const RecipeObstacle = AppError.from(error).message;
     await saveSource(run, row, { RecipeObstacle });
+    if (backupFaultOf(error) !== 'not-restorable') return `its recipe could not be tried: ${RecipeObstacle}`;
     await run.log(
       `The recipe for ${label} did not pass its rehearsal: ${RecipeObstacle}`,
     );
   }
+  return '';
 }

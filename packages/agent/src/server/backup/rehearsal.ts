@@ -85,7 +85,8 @@ export function rehearsalDueMs(source: Source, settings: BackupSettingsRow): num
 
   const hasRestored = LastRestore && Date.parse(LastRestore.Time) >= RehearsedMs;
   const couldEndError = RehearsalError && Backups[0] && endsRehearsalError(source, Backups[0]);
-  if (hasRestored && !couldEndError) return RehearsedMs + intervalMs;
+  const awaitsTrial = source.row.RehearsalObstacle && needsRecipeTrial(source);
+  if (hasRestored && !couldEndError && !awaitsTrial) return RehearsedMs + intervalMs;
 
   // A newer backup shows that the target and the node work.
   const hasNewerBackup = Backups.some(({ Time }) => Date.parse(Time) > RehearsedMs);
@@ -120,18 +121,20 @@ async function rehearse(run: Run): Promise<void> {
   const [source] = storedSources(run.context.store.snapshot(), [run.args.ID]);
   if (!source) throw new AppError('not-found', 'the volume no longer exists');
   const hasTrial = needsRecipeTrial(source);
-  if (hasTrial) await tryRecipe(run, source);
-  if (!hasTrial || source.row.Backups.length > 0) await rehearseBackup(run, source);
+  const obstacle = hasTrial ? await tryRecipe(run, source) : '';
+  if (!hasTrial || source.row.Backups.length > 0) await rehearseBackup(run, source, obstacle);
+  else await saveSource(run, source.row, { RehearsalObstacle: obstacle });
+  if (obstacle) throw new AppError('unavailable', `${labelOf(withBackupName(source.row))}: ${obstacle}`);
 }
 
-/** Has a node restore a volume's newest backup into scratch space, and records the outcome. */
-async function rehearseBackup(run: Run, source: Source): Promise<void> {
+/** Has a node restore a volume's newest backup into scratch space, and records the outcome beside a trial's obstacle. */
+async function rehearseBackup(run: Run, source: Source, obstacle: string): Promise<void> {
   const { clock } = run.context;
   const label = labelOf(withBackupName(source.row));
   const [backup] = source.row.Backups;
   if (!backup) throw new AppError('not-found', `${label} was not rehearsed: it has no backup`);
   const record = (change: Partial<BackupSourceRow>): Promise<void> =>
-    saveSource(run, source.row, { RehearsalObstacle: '', ...change });
+    saveSource(run, source.row, { RehearsalObstacle: obstacle, ...change });
 
   const beganMs = clock.monotonicMs();
   const notes = await restoreOnNode(run, source, backup).catch(async (error: unknown) => {

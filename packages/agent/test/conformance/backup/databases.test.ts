@@ -81,6 +81,21 @@ test("an image's recipe is used only while it works, and all backups restore", a
   assert.equal(machine.disk.get(id), 'rows');
 });
 
+test("a trial that can't run is reported, and repeated after the next backup", async (t) => {
+  const { scene, machine, id, after } = await production(t);
+  machine.before = async ({ Action }) => {
+    if (Action === 'try-recipe') throw backupError('not-rehearsed', 'too little free space');
+  };
+  await scene.backUp();
+  assert.match(await scene.errorsOf(scene.cluster.call(api.Backup_Rehearse, {})), /too little free space/);
+  assert.ok((await scene.source(id)).LastRestore);
+  assert.deepEqual(await scene.attention(), ['low backup-unrehearsed data']);
+
+  machine.before = async () => {};
+  await after(hourMs);
+  assert.deepEqual([(await scene.source(id)).Mode, await scene.attention()], ['dump', []]);
+});
+
 test('a database that is too busy for a backup of its files gets its recipe', async (t) => {
   const { machine, after, modes } = await production(t);
   machine.before = async ({ Action, Mode }) => {

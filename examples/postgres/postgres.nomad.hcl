@@ -112,7 +112,9 @@ job "postgres" {
         destination = "/var/lib/postgresql/data"
       }
 
+      # Beside these commands, the recipe only reads the facts that a rehearsal compares.
       backup {
+        recipe          = "postgres"
         dump_command    = ["pg_dumpall"]
         restore_command = ["load-dump"]
       }

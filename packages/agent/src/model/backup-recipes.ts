@@ -44,9 +44,9 @@ export function recipeCommands({
   return { DumpCommand: commandOf(recipe, 'dump'), RestoreCommand: commandOf(recipe, 'restore') };
 }
 
-/** Returns the command for one of the scripts of a block's recipe, or undefined as `recipeCommands` does. */
+/** Returns the command for one of the scripts of a block's recipe. Beside a job's own commands, it has only `facts`. */
 export function recipeScript(block: Input<TaskBackup>, script: keyof RecipeScripts): string[] | undefined {
-  const recipe = recipeCommands(block) && recipes.get(block.Recipe ?? '');
+  const recipe = script === 'facts' || recipeCommands(block) ? recipes.get(block.Recipe ?? '') : undefined;
   return recipe && commandOf(recipe, script);
 }
 

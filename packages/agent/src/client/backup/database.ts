@@ -68,6 +68,6 @@ export async function describeDatabase(
   const basis = [search.isDump, image?.id, commands?.DumpCommand, commands?.RestoreCommand, premises];
   return {
     Basis: createHash('sha256').update(JSON.stringify(basis)).digest('hex').slice(0, 16),
-    ...(block?.Recipe && { Database: { Recipe: block.Recipe, Task: task.name } }),
+    ...(block?.Recipe && recipeCommands(block) && { Database: { Recipe: block.Recipe, Task: task.name } }),
   };
 }

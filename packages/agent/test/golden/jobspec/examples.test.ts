@@ -15,7 +15,7 @@ import {
   parseJob,
   shortExample,
 } from '#jobspec';
-import { canonicalizeJob, validateJob } from '#model';
+import { canonicalizeJob, recipeScript, validateJob } from '#model';
 
 const directory = new URL('../../../../../examples/jobs/', import.meta.url);
 const examples = readdirSync(directory).filter((name) => name.endsWith('.nomad.hcl'));
@@ -97,4 +97,6 @@ test('the replicated database does not opt out of rehearsals', () => {
   const { job } = parseJob({ source, filename }, { random: seededRandom(1) });
   const backup = canonicalizeJob(job).TaskGroups?.[0]?.Tasks?.[0]?.Backup;
   assert.deepEqual([backup?.Mode, Boolean(backup?.SkipRehearsal)], ['dump', false]);
+  assert.deepEqual(backup?.RestoreCommand, ['load-dump']);
+  assert.ok(backup && recipeScript(backup, 'facts') && !recipeScript(backup, 'dump'));
 });

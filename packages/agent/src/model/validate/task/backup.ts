@@ -34,8 +34,8 @@ function validateBlock(
       `backup recipe ${quote(Recipe)} must be one of ${backupRecipes.join(', ')}`,
     );
     errors.addIf(
-      Mode !== 'dump' || [DumpCommand, RestoreCommand].some(isCustomCommand),
-      'a backup recipe sets mode, dump_command and restore_command: leave them out',
+      Mode !== 'dump' || isCustomCommand(DumpCommand) !== isCustomCommand(RestoreCommand),
+      'a backup recipe sets mode, dump_command and restore_command: leave them out, or set both commands',
     );
   }
   if (Interval) errors.addIf(Interval < 60 * second, 'backup interval must be at least 1m');

@@ -288,7 +288,8 @@ test('a backup block needs a volume to write to, a pause within the limit, and b
   check({ Backup: { MaxPause: hour + 1e9 } }, 'max_pause must be between 1s and 1h', one);
   assert.deepEqual(errorsOf({ Backup: { Recipe: 'postgres', Interval: hour, StallTimeout: hour } }, one), []);
   check({ Backup: { Recipe: 'oracle' } }, 'must be one of postgres, mariadb, mysql', one);
-  check({ Backup: { Recipe: 'mysql', ...dump } }, 'leave them out', one);
+  assert.deepEqual(errorsOf({ Backup: { Recipe: 'mysql', ...dump } }, one), []);
+  check({ Backup: { Recipe: 'mysql', DumpCommand: ['dump'] } }, 'leave them out', one);
   check({ Backup: { Recipe: 'mysql', Mode: 'live' } }, 'leave them out', one);
   check({ Backup: { Interval: 1e9 } }, 'interval must be at least 1m', one);
   check({ Backup: { StallTimeout: hour } }, 'needs a recipe or a dump_command', one);

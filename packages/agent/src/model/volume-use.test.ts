@@ -73,9 +73,16 @@ test('where the writers of a volume disagree, the safer mode and the shorter pau
 });
 
 test('a mount path is the same with a trailing slash', () => {
-  const Config = { mount: [{ source: 'a', target: '/var/lib/mysql/' }], volume_driver: 'local', volumes: ['b:/srv//b/'] };
+  const Config = {
+    mount: [{ source: 'a', target: '/var/lib/mysql/' }],
+    volume_driver: 'local',
+    volumes: ['b:/srv//b/'],
+  };
   const VolumeMounts = [{ Volume: 'data', Destination: '/data/' }];
   const Volumes = { data: { Type: 'host', Source: 'pg' } };
   const uses = usesOf([{ Name: 'db', Driver: 'docker', Config, VolumeMounts }], { Volumes });
-  assert.deepEqual(uses.flatMap(({ targets }) => targets), ['/data', '/var/lib/mysql', '/srv/b']);
+  assert.deepEqual(
+    uses.flatMap(({ targets }) => targets),
+    ['/data', '/var/lib/mysql', '/srv/b'],
+  );
 });

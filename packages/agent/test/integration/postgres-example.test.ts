@@ -6,6 +6,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { globSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { recipeScript } from '#model';
 
 const bin = globSync('/usr/lib/postgresql/*/bin/postgres')
   .sort()
@@ -22,18 +23,22 @@ const measure = `/run/start-member >/dev/null 2>&1 &
 until pg_isready -q; do kill -0 $!; sleep 0.1; done
 pg_dumpall | wc -c
 psql -qc "ALTER ROLE postgres PASSWORD 'of-patroni'; ALTER ROLE replicator PASSWORD 'of-patroni'"
-pg_dumpall | wc -c`;
+pg_dumpall | wc -c
+sh -efc "$FACTS"`;
 
-test("a rehearsal's copy of a new database dumps as much as a member, whose roles have passwords", {
+test("a rehearsal's copy of a new database dumps as much as a member, and states its facts", {
   skip: !canRun && 'needs root and the PostgreSQL server',
 }, () => {
+  const block = { Recipe: 'postgres', DumpCommand: ['pg_dumpall'], RestoreCommand: ['load-dump'] };
+  const FACTS = recipeScript(block, 'facts')?.[2] ?? '';
   const output = execFileSync('unshare', [...isolation, 'sh', '-ec', prepare, measure], {
     cwd: join(import.meta.dirname, '../../../../examples/postgres'),
-    env: { PATH: `${bin}:/usr/sbin:/usr/bin:/sbin:/bin`, SERAI_REHEARSAL: '1' },
+    env: { PATH: `${bin}:/usr/sbin:/usr/bin:/sbin:/bin`, SERAI_REHEARSAL: '1', FACTS },
     encoding: 'utf8',
     timeout: 120_000,
     killSignal: 'SIGKILL',
   });
   const [ofCopy, ofMember] = output.split('\n');
   assert.equal(ofCopy, ofMember);
+  assert.match(output, /^role replicator\|1\|$/m);
 });

@@ -517,7 +517,7 @@ const backupFields = {
   MayShrink: opt(bool),
   /** Whether rehearsals leave the volumes out. */
   SkipRehearsal: opt(bool),
-  /** `postgres`, `mariadb` or `mysql`. Nodes know its commands. */
+  /** `postgres`, `mariadb` or `mysql`. Nodes know its commands. Beside the job's own, it only adds facts to the dump. */
   Recipe: opt(str),
 };
 

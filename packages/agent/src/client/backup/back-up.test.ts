@@ -31,6 +31,7 @@ const { signal } = new AbortController();
 /** A running task that records what is done to it. */
 class Writer {
   readonly name = 'web';
+  readonly env = {};
   readonly steps: string[] = [];
   state = make(TaskState, { State: 'running', StartedAt: '2025-01-01T00:00:00Z' });
   isRunning = true;

@@ -12,6 +12,8 @@ type Search = CommandRun & { readonly volume: OrderedVolume };
 
 /** The directory of the scripts that the official images run on an empty volume. */
 const initDirectory = '/docker-entrypoint-initdb.d';
+/** Matches the images' variables whose values are no secrets. Any other counts only as set: a `Basis` is not encrypted. */
+const publicVariable = /^(POSTGRES|MYSQL|MARIADB)_(USER|DB|DATABASE|\w+_HOST|HOST_AUTH_METHOD|INITDB_\w+)$/;
 
 /** Returns the running task that can dump a volume. One of an official image gets that image's recipe. */
 export async function findDatabase(
@@ -47,12 +49,9 @@ export const isDumpedObject = (line: string): boolean => /^(account|database|ext
 /** Returns what an image's recipe has to be proven with: the settings, and the variables that set up an empty database. */
 async function readPremises(of: VolumeTask, search: Search): Promise<string[]> {
   const settings = await readSettings(of, of, search).catch(() => []);
-  // The digest is stored unencrypted, so a value that may be a secret counts only as being set.
-  const isPublic = (name: string): boolean =>
-    /^(POSTGRES_|PG|MYSQL_|MARIADB_)/.test(name) && !/PASSWORD|PWD/.test(name);
   const variables = Object.entries(of.task.env ?? {})
     .filter(([name, value]) => value !== '' && !/^(NOMAD|SERAI)_/.test(name))
-    .map(([name, value]) => (isPublic(name) ? `${name}=${value}` : name));
+    .map(([name, value]) => (publicVariable.test(name) ? `${name}=${value}` : name));
   return [...settings.filter((line) => !isDumpedObject(line)), ...variables.sort()];
 }
 

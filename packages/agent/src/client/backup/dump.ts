@@ -51,7 +51,8 @@ function stallGuard(
 ): <T>(step: Promise<T>) => Promise<T> {
   const isDump = key === 'dump_command';
   // A job's own command may write a file first, and print it only at the end.
-  const givenMs = (block?.StallTimeout ?? 0) / 1e6 || (block && recipeCommands(block) ? 0 : ownCommandTimeoutMs);
+  const givenMs =
+    (block?.StallTimeout ?? 0) / 1e6 || (block && recipeCommands(block) ? 0 : ownCommandTimeoutMs);
   const limitMs = isDump ? givenMs || dumpStallTimeoutMs : Math.max(givenMs, loadStallTimeoutMs);
   const message = `the ${key} of task ${task.name} ${isDump ? 'printed' : 'read'} nothing for ${limitMs / 1000} s, and was killed: check whether it waits for a lock, or raise the backup's stall_timeout`;
   return async (step) => {

@@ -52,7 +52,11 @@ class Database {
 
 function taskOf(source: Database, copy = new Database()) {
   const Tasks = [mockTask({ Name: 'db', Driver: 'docker', Config: { mount: [{ source: 'db' }] } })];
-  const alloc = { Name: 'db[0]', TaskGroup: 'db', Job: mockJob({ TaskGroups: [mockTaskGroup({ Name: 'db', Tasks })] }) };
+  const alloc = {
+    Name: 'db[0]',
+    TaskGroup: 'db',
+    Job: mockJob({ TaskGroups: [mockTaskGroup({ Name: 'db', Tasks })] }),
+  };
   const task = {
     name: 'db',
     isRunning: true,
@@ -72,7 +76,12 @@ async function rehearse(t: TestContext, source: Database, copy: Database, stored
   const deps = { clock: systemClock, log: nullLogger };
   const readDump = (_repository: unknown, _id: string, how: { onOutput: (chunk: Buffer) => Promise<void> }) =>
     how.onOutput(Buffer.from(stored));
-  const parts = { ...deps, store: new VolumeStore(root, deps), drivers: { get: () => ({}) }, restic: { readDump } };
+  const parts = {
+    ...deps,
+    store: new VolumeStore(root, deps),
+    drivers: { get: () => ({}) },
+    restic: { readDump },
+  };
   const order = { Mode: 'dump', Backup: stored && '0000aaaa' };
   const session = { order, volume, signal: t.signal, step: () => () => {}, send: async () => {} };
   return await new Rehearsals(join(root, 'marker'), parts as never)
@@ -90,7 +99,10 @@ test('a proof ends with a setting, but not with a new account or password', asyn
     return (await describeDatabase(taskOf(source) as never, search as never)).Basis;
   };
   const proven = await basisOf({});
-  assert.equal(await basisOf({ settings: ['setting a', 'account b', 'database c', 'extension c.d'] }), proven);
+  assert.equal(
+    await basisOf({ settings: ['setting a', 'account b', 'database c', 'extension c.d'] }),
+    proven,
+  );
   assert.equal(await basisOf({ env: { POSTGRES_PASSWORD: 'rotated', NOMAD_ALLOC_ID: 'next' } }), proven);
   assert.notEqual(await basisOf({ settings: ['setting b'] }), proven);
 });
@@ -98,8 +110,16 @@ test('a proof ends with a setting, but not with a new account or password', asyn
 test('a proof ends when a variable is added or removed', async (t) => {
   const search = { volume, clock: systemClock, signal: t.signal, isDump: true };
   const bases = new Set<string | undefined>();
-  for (const env of [{}, { POSTGRES_PASSWORD: 'word' }, { POSTGRES_HOST_AUTH_METHOD: 'md5' }, { POSTGRES_HOST_AUTH_METHOD: 'trust' }])
-    bases.add((await describeDatabase(taskOf(Object.assign(new Database(), { env })) as never, search as never)).Basis);
+  for (const env of [
+    {},
+    { POSTGRES_PASSWORD: 'word' },
+    { POSTGRES_HOST_AUTH_METHOD: 'md5' },
+    { POSTGRES_HOST_AUTH_METHOD: 'trust' },
+  ])
+    bases.add(
+      (await describeDatabase(taskOf(Object.assign(new Database(), { env })) as never, search as never))
+        .Basis,
+    );
   assert.equal(bases.size, 4);
 });
 
@@ -109,7 +129,10 @@ test('a trial passes although accounts come and go, and fails if a setting diffe
     source.settings = ['account new'];
   };
   assert.equal(await rehearse(t, source, new Database()), '');
-  assert.match(await rehearse(t, new Database('setting a'), new Database('setting b')), /^not-restorable.*setting a\nonly restored: setting b/);
+  assert.match(
+    await rehearse(t, new Database('setting a'), new Database('setting b')),
+    /^not-restorable.*setting a\nonly restored: setting b/,
+  );
 });
 
 test('each rehearsal finds a dropped account that an init script brings back', linux, async (t) => {
@@ -117,7 +140,10 @@ test('each rehearsal finds a dropped account that an init script brings back', l
   const stored = source.dump();
   source.settings = ['setting new'];
   assert.equal(await rehearse(t, source, new Database(), stored), '');
-  assert.match(await rehearse(t, source, new Database('account demo'), stored), /^not-restorable.*only restored: account demo$/);
+  assert.match(
+    await rehearse(t, source, new Database('account demo'), stored),
+    /^not-restorable.*only restored: account demo$/,
+  );
 });
 
 test('a trial needs facts', linux, async (t) => {

@@ -42,7 +42,10 @@ export async function checkLoaded(loaded: Loaded): Promise<string[]> {
   );
 
   if (loaded.isTrial && count === 0)
-    throw backupError('not-restorable', 'the facts of the database could not be read, so nothing proves its dump');
+    throw backupError(
+      'not-restorable',
+      'the facts of the database could not be read, so nothing proves its dump',
+    );
 
   // Nobody has chosen to give up the volume's other contents.
   if (original.isImplied)

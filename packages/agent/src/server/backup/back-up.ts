@@ -131,7 +131,11 @@ async function recordFailure(run: BackupRun, sources: readonly Source[], error: 
   for (const { row } of sources)
     await run.save(
       (tx, { nowMs }) =>
-        void updateBackupSource(tx, row, backupFailureChange(withoutUnprovenRecipe(sourceOf(tx, row)), error, nowMs)),
+        void updateBackupSource(
+          tx,
+          row,
+          backupFailureChange(withoutUnprovenRecipe(sourceOf(tx, row)), error, nowMs),
+        ),
     );
 }
 
@@ -232,14 +236,19 @@ async function copySet(run: Run, sources: readonly Source[]): Promise<void> {
       onStarved: (why) => recordFailure(run, sources, new AppError('conflict', why)),
     });
   } catch (error) {
-    if (!hasImpliedRecipe || skipsFiles || !['dump-failed', 'dump-stalled'].includes(backupFaultOf(error) ?? ''))
+    if (
+      !hasImpliedRecipe ||
+      skipsFiles ||
+      !['dump-failed', 'dump-stalled'].includes(backupFaultOf(error) ?? '')
+    )
       throw error;
     await saveSource(run, row, { ProvenBasis: '', RecipeObstacle: AppError.from(error).message });
   }
 
   const { ProvenBasis, RecipeObstacle } = sourceOf(run.context.store.snapshot(), row).row;
   if (!hasImpliedRecipe || skipsFiles || ProvenBasis) return;
-  await run.warn(`The files of ${labelOf(row)} are backed up instead of a dump: ${RecipeObstacle || 'its recipe is not proven'}`);
+  const why = RecipeObstacle || 'its recipe has not passed a rehearsal';
+  await run.warn(`The files of ${labelOf(row)} are backed up instead of a dump: ${why}`);
   await copyVolumes(run, current().map(withoutUnprovenRecipe));
 }
 

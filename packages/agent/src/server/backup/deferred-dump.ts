@@ -10,7 +10,13 @@ import {
   type VolumeUse,
   volumeState,
 } from '#model';
-import { activeRelocation, type BackupSourceRow, type RecordedBackup, type StateReader, volumeNodeId } from '#state';
+import {
+  activeRelocation,
+  type BackupSourceRow,
+  type RecordedBackup,
+  type StateReader,
+  volumeNodeId,
+} from '#state';
 import { siblingsOf } from '../volumes/replicas/replica-set.ts';
 import { groupsUsing, type Source, sourceOf, type UsingGroup } from '../volumes/sources.ts';
 

@@ -42,9 +42,7 @@ export async function tryRecipe(run: BackupRun, { row, nodeId }: Source): Promis
     const RecipeObstacle = AppError.from(error).message;
     await saveSource(run, row, { RecipeObstacle });
     if (backupFaultOf(error) !== 'not-restorable') return `its recipe could not be tried: ${RecipeObstacle}`;
-    await run.log(
-      `The recipe for ${label} did not pass its rehearsal: ${RecipeObstacle}`,
-    );
+    await run.log(`The recipe for ${label} did not pass its rehearsal: ${RecipeObstacle}`);
   }
   return '';
 }

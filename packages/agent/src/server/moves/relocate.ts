@@ -100,6 +100,8 @@ export const volumeRestore: typeof volumeMove = {
   ...volumeMove,
   name: 'volume-restore',
   undo: reconnectingStep(async (run) => {
+    // A rollback gives up the locks before this restore ends.
+    if (run.args.CopyOf) await run.save((tx) => void cancelRestOfSeed(tx, run.stored()));
     await undoSwitch(run);
     await rollBackFailedLoad(run, (tx, request, stamp) =>
       startRelocation(tx, { ...request, context: run.context, by: null, isRollback: true }, stamp),

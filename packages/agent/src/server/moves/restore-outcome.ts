@@ -55,11 +55,10 @@ export function recordRestore(
 /** Begins the lock that the restores of one seed share. */
 export const seedLockPrefix = 'seed/';
 
-const seedLocksOf = ({ Locks }: OperationRow): string[] => Locks.filter((lock) => lock.startsWith(seedLockPrefix));
-
 /** Cancels the restores of a seed that are queued behind one that did not succeed. */
 export function cancelRestOfSeed(tx: Tx, ended: OperationRow): void {
-  for (const { ID, Sequence } of seedLocksOf(ended).flatMap((lock) => openOperations(tx, lock)))
+  const lock = ended.Locks.find((each) => each.startsWith(seedLockPrefix));
+  for (const { ID, Sequence } of lock ? openOperations(tx, lock) : [])
     if (Sequence > ended.Sequence) cancelOperation(tx, ID, `the ${ended.Description} did not succeed`);
 }
 
@@ -106,7 +105,7 @@ async function startRollback(run: RelocationRun, row: BackupSourceRow, start: St
   if (copy?.Pending) await cleanUpCopy(run, row, copy);
 
   await run.save((tx, stamp) => {
-    updateOperation(tx, run.id, { Locks: seedLocksOf(run.stored()), TakesVolumes: [] });
+    updateOperation(tx, run.id, { Locks: [], TakesVolumes: [] });
     // Outdated members stay stopped without this operation's hold, which would keep the rollback from taking them.
     if (!copy) updateBackupSource(tx, volumeRow(tx, VolumeID), { HeldBy: '' });
     const UndoneLoad = { Backup: run.args.Listing.Backup, Error: run.stored().Error, Index: tx.index };

@@ -101,7 +101,8 @@ export function sourceOf(state: StateReader, known: BackupSourceRow): Source {
   const declared = (uses.every(({ readOnly }) => readOnly) && row.Policy) || backupPolicyOf(uses);
   const mayImplyRecipe = nodeSupports(state.node(nodeId), 'imageRecipes') && allowsImpliedRecipe(row, users);
   const needsDumps = Boolean(row.ProvenBasis || backoffOf({ row, policy: declared }));
-  const hasImpliedRecipe = mayImplyRecipe && needsDumps && uses.some((use) => runsDatabase(use, row.Database));
+  const hasImpliedRecipe =
+    mayImplyRecipe && needsDumps && uses.some((use) => runsDatabase(use, row.Database));
   const policy = hasImpliedRecipe ? { ...declared, Mode: 'dump' } : declared;
   const isUnwanted = row.Kind === 'static' && !uses.some((use) => backupBlockOf(use));
   const volume = row.Kind === 'host' && nodeId !== '' ? state.hostVolume(row.ID) : undefined;
@@ -127,7 +128,10 @@ export function sourceOf(state: StateReader, known: BackupSourceRow): Source {
 }
 
 /** Returns a volume's backoff after backups that paused it for too long, unless its policy has changed since. */
-export const backoffOf = ({ row: { Backoff }, policy }: Pick<Source, 'row' | 'policy'>): BackupSourceRow['Backoff'] =>
+export const backoffOf = ({
+  row: { Backoff },
+  policy,
+}: Pick<Source, 'row' | 'policy'>): BackupSourceRow['Backoff'] =>
   Backoff?.Policy.Mode === policy.Mode && Backoff.Policy.MaxPause === policy.MaxPause ? Backoff : null;
 
 /** Whether a database is dumped only because backups of its files pause it for too long. */

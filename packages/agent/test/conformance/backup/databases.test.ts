@@ -113,7 +113,8 @@ test('a busy database that loses its proof still gets dumps, until its files can
   machine.findings = { Database, Basis: 'another work_mem' };
   machine.before = async ({ Action, Mode }) => {
     if (Action === 'try-recipe') throw backupError('not-restorable', 'it lacks a setting');
-    if (Action === 'backup' && Mode === 'freeze' && ++freezes < 3) throw backupError('pause-too-long', 'busy');
+    if (Action === 'backup' && Mode === 'freeze' && ++freezes < 3)
+      throw backupError('pause-too-long', 'busy');
   };
   for (const ms of [hourMs, hourMs, hourMs]) await after(ms);
   assert.deepEqual([await modes(), freezes], [['dump', 'dump', 'dump', 'freeze'], 1]);
@@ -306,12 +307,17 @@ for (const how of ['refused', 'not loaded'])
     await runWith(scene, 'staging', { files: '/uploads', tests: '/db' }, { ...ownCommands, Volume: 'tests' });
     await scene.setUp();
     await scene.backUp();
-    const targets = [...scene.cluster.state.list('hostVolumes')].filter(({ Name }) => /files|tests/.test(Name));
+    const targets = [...scene.cluster.state.list('hostVolumes')].filter(({ Name }) =>
+      /files|tests/.test(Name),
+    );
     for (const { ID } of targets) machine.disk.set(ID, 'test data');
 
     machine.rejectsDump = true;
     machine.before = async ({ Action }) => assert.ok(Action !== 'seed' || how !== 'refused');
     const { Operations } = await seedShop(scene, 'staging', ['uploads', 'rows']);
     for (const Operation of Operations ?? []) await scene.errorsOf(Promise.resolve({ Operation }));
-    assert.deepEqual(targets.map(({ ID }) => machine.disk.get(ID)), ['test data', 'test data']);
+    assert.deepEqual(
+      targets.map(({ ID }) => machine.disk.get(ID)),
+      ['test data', 'test data'],
+    );
   });

@@ -381,7 +381,10 @@ test(
     await t.test("how root logs in, which a dump doesn't hold", () => {
       server.sql("CREATE USER root@'%'");
       const seen = new Set([server.settings()]);
-      for (const change of ['REQUIRE SSL', `IDENTIFIED WITH ${mysqlBin ? 'sha256_password' : 'unix_socket'}`]) {
+      for (const change of [
+        'REQUIRE SSL',
+        `IDENTIFIED WITH ${mysqlBin ? 'sha256_password' : 'unix_socket'}`,
+      ]) {
         server.sql(`ALTER USER root@'%' ${change}`);
         seen.add(server.settings());
       }

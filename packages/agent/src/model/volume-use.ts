@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Which of a node's volumes a task group uses, and how its tasks want them backed up.
 
+import { posix } from 'node:path';
 import {
   type Allocation,
   type Job,
@@ -12,6 +13,7 @@ import {
 } from '@serai/api';
 import { allocIndex, findTaskGroup } from './alloc.ts';
 import { records } from './drivers/request-values.ts';
+import { isReservedForDump, type VolumeLifecycle, volumeState } from './volume-state.ts';
 
 /** The modes of a task's `backup` block. Where the writers of a volume disagree, the earliest wins. */
 export const backupModes: readonly string[] = ['dump', 'stop', 'freeze', 'live', 'off'];
@@ -28,12 +30,14 @@ export interface VolumeUse {
   readonly name: string;
   readonly task: Task;
   readonly readOnly: boolean;
-  /** Where the task mounts it, as written. */
+  /** Where the task mounts it, without redundant slashes. */
   readonly targets: readonly string[];
 }
 
 /** Stands for the index in the name of a `per_alloc` volume. */
 const indexVariable = '${NOMAD_ALLOC_INDEX}';
+
+const normalized = (path: string): string => posix.normalize(path).replace(/(.)\/$/, '$1');
 
 /** Returns the volumes that a group's tasks use, as the job declares them. */
 export function declaredVolumes(group: TaskGroup): VolumeUse[] {
@@ -50,9 +54,8 @@ function hostUses({ Volumes, Tasks }: TaskGroup): VolumeUse[] {
       // raw_exec can't mount a volume, but reaches it by its path on the node.
       if (mounts.length === 0 && task.Driver !== 'raw_exec') return [];
       const readOnly = ReadOnly || (mounts.length > 0 && mounts.every((mount) => mount.ReadOnly));
-      return [
-        { kind: 'host', label, name, task, readOnly, targets: mounts.map(({ Destination }) => Destination) },
-      ];
+      const targets = mounts.map(({ Destination }) => normalized(Destination));
+      return [{ kind: 'host', label, name, task, readOnly, targets }];
     });
   });
 }
@@ -82,7 +85,7 @@ function dockerUses(task: Task): VolumeUse[] {
 
   return [...mounts, ...entries].flatMap(({ name, target, readOnly }): VolumeUse[] =>
     typeof name === 'string' && name !== '' && !name.startsWith('/')
-      ? [{ kind: 'docker', label: name, name, task, readOnly, targets: [target] }]
+      ? [{ kind: 'docker', label: name, name, task, readOnly, targets: [normalized(target)] }]
       : [],
   );
 }
@@ -137,9 +140,20 @@ export function backupBlockOf({ task, label, readOnly }: VolumeUse): TaskBackup 
 export const runsDatabase = ({ task, readOnly }: VolumeUse, database?: VolumeDatabase | null): boolean =>
   !readOnly && task.Name === database?.Task;
 
-/** Whether a task can load a dump into a volume, with its `backup` block or with the recipe of the volume's database. */
-export const canLoadDump = (use: VolumeUse, volume: { readonly Database?: VolumeDatabase | null }): boolean =>
-  backupBlockOf(use)?.Mode === 'dump' || runsDatabase(use, volume.Database);
+/**
+ * Whether a task can load a dump into a volume, by default the one that the volume waits for. Without a `backup` block,
+ * it has the recipe of the volume's database, which would load another command's dump into the wrong database.
+ */
+export function canLoadDump(
+  use: VolumeUse,
+  volume: VolumeLifecycle & { readonly Database?: VolumeDatabase | null },
+  given?: VolumeLifecycle['Backups'][number],
+): boolean {
+  if (backupBlockOf(use)?.Mode === 'dump') return true;
+  const awaited = isReservedForDump(volume) && volumeState(volume).deferral?.Backup;
+  const dump = given ?? volume.Backups.find(({ ID }) => ID === awaited);
+  return runsDatabase(use, volume.Database) && (!dump || dump.IsOfRecipe === true);
+}
 
 /** Returns how a volume is backed up, given its uses. A task without a `backup` block follows those with one. */
 export function backupPolicyOf(

@@ -6,7 +6,7 @@ import { applyRetention, backupFaultOf } from '#backup';
 import { AppError, backoffMs } from '#base';
 import { lacksDump, volumeState } from '#model';
 import type { BackupSettingsRow, BackupSourceRow, RecordedBackup } from '#state';
-import type { Source } from '../volumes/sources.ts';
+import { backoffOf, type Source } from '../volumes/sources.ts';
 
 /** How long the schedule skips a volume whose pause was too long. */
 const pauseBackoff = { minMs: 6 * 3_600_000, maxMs: 7 * 86_400_000 };
@@ -16,7 +16,7 @@ const maxKeptShrinks = 4;
 const smallVolumeBytes = 1024 * 1024;
 
 const changedSinceTrial =
-  "its image, settings, accounts or databases have changed since the recipe's rehearsal";
+  "its image, settings, variables or init scripts have changed since the recipe's rehearsal";
 
 /** Whether a backup of the state has the record of a volume's backup. */
 export const includesBackup = (ofState: RecordedBackup, backup: RecordedBackup): boolean =>
@@ -77,10 +77,6 @@ export function findingsChange(
     ...(Basis && Basis !== row.Basis && { Basis, ChangedMs: row.ChangedMs || nowMs }),
   };
 }
-
-/** Returns a volume's backoff after backups that paused it for too long, unless its policy has changed since. */
-export const backoffOf = ({ row: { Backoff }, policy }: Source): BackupSourceRow['Backoff'] =>
-  Backoff?.Policy.Mode === policy.Mode && Backoff.Policy.MaxPause === policy.MaxPause ? Backoff : null;
 
 /** Returns the change to a backup source's record after a failed backup. Too long a pause also starts a backoff. */
 export function backupFailureChange(source: Source, error: unknown, nowMs: number): Partial<BackupSourceRow> {

@@ -55,7 +55,7 @@ import { awaitReady } from './await-ready.ts';
 import { arrivalOn, chooseDestination, placementWarning } from './destination.ts';
 import { pullAhead } from './pull-ahead.ts';
 import { chooseBackup, movedWith, requireMovable, requireRecreatable } from './requests.ts';
-import { recordRestore, rollBackFailedLoad } from './restore-outcome.ts';
+import { cancelRestOfSeed, recordRestore, rollBackFailedLoad } from './restore-outcome.ts';
 import { removeStages, switchOver, undoSwitch } from './switch.ts';
 import {
   destinationRequest,
@@ -100,6 +100,8 @@ export const volumeRestore: typeof volumeMove = {
   ...volumeMove,
   name: 'volume-restore',
   undo: reconnectingStep(async (run) => {
+    // A rollback gives up the locks before this restore ends.
+    if (run.args.CopyOf) await run.save((tx) => void cancelRestOfSeed(tx, run.stored()));
     await undoSwitch(run);
     await rollBackFailedLoad(run, (tx, request, stamp) =>
       startRelocation(tx, { ...request, context: run.context, by: null, isRollback: true }, stamp),
@@ -108,6 +110,7 @@ export const volumeRestore: typeof volumeMove = {
   onEnd: (tx, ended, { nowMs }) => {
     if (ended.Status === 'succeeded') recordRestore(tx, ended);
     else if (ended.Args.IsDeferred) scheduleLoadRetry(tx, ended, nowMs);
+    else cancelRestOfSeed(tx, ended);
   },
 };
 

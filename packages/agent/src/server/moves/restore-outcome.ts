@@ -6,7 +6,9 @@ import { AppError } from '#base';
 import { deferredDump, lacksDump } from '#model';
 import {
   type BackupSourceRow,
+  cancelOperation,
   type OperationRow,
+  openOperations,
   type Tx,
   updateBackupSource,
   updateOperation,
@@ -48,6 +50,16 @@ export function recordRestore(
       ...(isProof && { RehearsalError: '', RehearsalObstacle: '' }),
     });
   }
+}
+
+/** Begins the lock that the restores of one seed share. */
+export const seedLockPrefix = 'seed/';
+
+/** Cancels the restores of a seed that are queued behind one that did not succeed. */
+export function cancelRestOfSeed(tx: Tx, ended: OperationRow): void {
+  const lock = ended.Locks.find((each) => each.startsWith(seedLockPrefix));
+  for (const { ID, Sequence } of lock ? openOperations(tx, lock) : [])
+    if (Sequence > ended.Sequence) cancelOperation(tx, ID, `the ${ended.Description} did not succeed`);
 }
 
 /** Rolls a volume back to its previous data after its dump has failed to load. @throws AppError if that fails too */

@@ -21,6 +21,7 @@ import type { Stamp } from '../core/stamp.ts';
 import { labelOf, type Source, sourceOf, volumeSources } from '../volumes/sources.ts';
 import { startRelocation } from './relocate.ts';
 import { findCopyable, requireReplaceable } from './requests.ts';
+import { seedLockPrefix } from './restore-outcome.ts';
 
 /** A job's writing use of an existing volume. `place` is the same for the counterpart in a job from the same file. */
 interface Mount {
@@ -149,11 +150,11 @@ function requireNamed(pairs: readonly SeedPair[], asIs: readonly string[]): void
 }
 
 /** Lets the target's task load a dump with the source's recipe. @throws AppError unless a task runs that can load it */
-function prepareLoad(tx: Tx, { to: { source, use }, from }: SeedPair): void {
+function prepareLoad(tx: Tx, { to: { source, use }, from }: SeedPair, dump: RecordedBackup): void {
   const { Database } = from.row;
   const needsRecipe = !source.row.Database && backupBlockOf(use)?.Mode !== 'dump';
   updateBackupSource(tx, source.row, needsRecipe && Database ? { Database } : {});
-  if (!isLoaderRunning(tx, sourceOf(tx, source.row).row))
+  if (!isLoaderRunning(tx, sourceOf(tx, source.row).row, dump))
     throw new AppError(
       'conflict',
       `no task that can load a dump runs on ${labelOf(source.row)}: start its database, with the same backup settings as that of ${labelOf(from.row)}`,
@@ -177,10 +178,14 @@ export function startSeeding(
   stamp: Stamp,
 ): BackupOperation[] {
   requireNamed(pairs, asIs);
-  const lock = `seed/${stamp.uuid()}`;
-  return pairs.map((pair) => {
+  const lock = `${seedLockPrefix}${stamp.uuid()}`;
+  // Only its node can tell whether a dump loads, and a failure cancels the restores after it.
+  const { dumps = [], files = [] } = Object.groupBy(pairs, (pair) =>
+    chooseSeed(pair).Mode === 'dump' ? 'dumps' : 'files',
+  );
+  return [...dumps, ...files].map((pair) => {
     const backup = chooseSeed(pair);
-    if (backup.Mode === 'dump') prepareLoad(tx, pair);
+    if (backup.Mode === 'dump') prepareLoad(tx, pair, backup);
     const sources = [sourceOf(tx, pair.to.source.row)];
     const copyOf = { id: pair.from.row.ID, lock };
     const { ID } = startRelocation(

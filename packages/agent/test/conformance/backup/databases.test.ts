@@ -81,6 +81,21 @@ test("an image's recipe is used only while it works, and all backups restore", a
   assert.equal(machine.disk.get(id), 'rows');
 });
 
+test("a trial that can't run is reported, and repeated after the next backup", async (t) => {
+  const { scene, machine, id, after } = await production(t);
+  machine.before = async ({ Action }) => {
+    if (Action === 'try-recipe') throw backupError('not-rehearsed', 'too little free space');
+  };
+  await scene.backUp();
+  assert.match(await scene.errorsOf(scene.cluster.call(api.Backup_Rehearse, {})), /too little free space/);
+  assert.ok((await scene.source(id)).LastRestore);
+  assert.deepEqual(await scene.attention(), ['low backup-unrehearsed data']);
+
+  machine.before = async () => {};
+  await after(hourMs);
+  assert.deepEqual([(await scene.source(id)).Mode, await scene.attention()], ['dump', []]);
+});
+
 test('a database that is too busy for a backup of its files gets its recipe', async (t) => {
   const { machine, after, modes } = await production(t);
   machine.before = async ({ Action, Mode }) => {
@@ -88,6 +103,27 @@ test('a database that is too busy for a backup of its files gets its recipe', as
   };
   for (const ms of [hourMs, 300_000, hourMs]) await after(ms);
   assert.deepEqual(await modes(), ['dump']);
+});
+
+test('a busy database that loses its proof still gets dumps, until its files can be backed up', async (t) => {
+  const { scene, machine, after, modes } = await production(t);
+  await scene.backUp();
+  await after(300_000);
+  let freezes = 0;
+  machine.findings = { Database, Basis: 'another work_mem' };
+  machine.before = async ({ Action, Mode }) => {
+    if (Action === 'try-recipe') throw backupError('not-restorable', 'it lacks a setting');
+    if (Action === 'backup' && Mode === 'freeze' && ++freezes < 3)
+      throw backupError('pause-too-long', 'busy');
+  };
+  for (const ms of [hourMs, hourMs, hourMs]) await after(ms);
+  assert.deepEqual([await modes(), freezes], [['dump', 'dump', 'dump', 'freeze'], 1]);
+  assert.deepEqual(await scene.attention(), ['medium backup-wrong-recipe data']);
+
+  for (const ms of [6 * hourMs, 7 * hourMs]) await after(ms);
+  assert.deepEqual([(await modes())?.length, freezes], [6, 2]);
+  await after(6 * hourMs);
+  assert.deepEqual([(await modes())?.[0], await scene.attention()], ['freeze', []]);
 });
 
 test('a backup block keeps the recipe of the image away', async (t) => {
@@ -222,3 +258,66 @@ test('a move has its destination check the measured size before anything is copi
   assert.match(await scene.errorsOf(move), /does not fit/);
   assert.deepEqual(scene.orders('copy'), []);
 });
+
+const ownCommands = { Mode: 'dump', DumpCommand: ['dump'], RestoreCommand: ['load'] };
+
+test("an image's recipe never loads the dump of the job's own command", async (t) => {
+  const { scene, machine, id } = await production(t, ownCommands);
+  machine.findings = {};
+  await scene.backUp();
+  const [dump] = (await scene.source(id)).Backups ?? [];
+
+  await scene.cluster.run(database());
+  await scene.pass(20_000);
+  machine.findings = { Database };
+  await scene.backUp();
+  await assert.rejects(scene.restore(id, dump?.ID), /restore_command again/);
+
+  await scene.cluster.stopJob('db');
+  await scene.pass(10_000);
+  await scene.restore(id, dump?.ID);
+  await scene.cluster.run(database());
+  await scene.pass(20_000);
+  assert.deepEqual([machine.disk.get(id), scene.hosts], ['', []]);
+
+  await scene.cluster.run(database(ownCommands));
+  await scene.pass(20_000);
+  assert.equal(machine.disk.get(id), 'loaded rows');
+});
+
+test("a seed does not give the dump of a job's own command to an image's recipe", async (t) => {
+  const scene = await Scene.start(t);
+  await runWith(scene, 'shop', { rows: '/data' }, ownCommands);
+  await scene.setUp();
+  await scene.backUp();
+  await runWith(scene, 'staging', { tests: '/data' });
+  scene.machines[0].before = async ({ Mode }) => {
+    scene.machines[0].findings = Mode === 'dump' ? {} : { Database };
+  };
+  const volume = [...scene.cluster.state.list('hostVolumes')].find(({ Name }) => Name === 'tests');
+  assert.equal(await scene.errorsOf(scene.startBackup(must(volume, 'volume').ID)), '');
+  await assert.rejects(seedShop(scene, 'staging', ['rows']), /with the same backup settings/);
+});
+
+for (const how of ['refused', 'not loaded'])
+  test(`a seed whose dump is ${how} leaves the other volumes as they are`, async (t) => {
+    const scene = await Scene.start(t);
+    const [machine] = scene.machines;
+    await runWith(scene, 'shop', { uploads: '/uploads', rows: '/db' }, { ...ownCommands, Volume: 'rows' });
+    await runWith(scene, 'staging', { files: '/uploads', tests: '/db' }, { ...ownCommands, Volume: 'tests' });
+    await scene.setUp();
+    await scene.backUp();
+    const targets = [...scene.cluster.state.list('hostVolumes')].filter(({ Name }) =>
+      /files|tests/.test(Name),
+    );
+    for (const { ID } of targets) machine.disk.set(ID, 'test data');
+
+    machine.rejectsDump = true;
+    machine.before = async ({ Action }) => assert.ok(Action !== 'seed' || how !== 'refused');
+    const { Operations } = await seedShop(scene, 'staging', ['uploads', 'rows']);
+    for (const Operation of Operations ?? []) await scene.errorsOf(Promise.resolve({ Operation }));
+    assert.deepEqual(
+      targets.map(({ ID }) => machine.disk.get(ID)),
+      ['test data', 'test data'],
+    );
+  });

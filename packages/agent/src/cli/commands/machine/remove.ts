@@ -2,7 +2,7 @@
 
 import { join } from 'node:path';
 import { ApiError, hasApiReason, type MachineRemovalPlan, routes, unlessStatus } from '@serai/api';
-import { AppError, retry, UsageError } from '#base';
+import { AppError, poll, retry, UsageError } from '#base';
 import { isSameMachine, type Machine, resetMachine, resetProblem } from '#provision';
 import { type CommandContext, defineCommand, type FlagsOf, incompleteExitCode } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
@@ -18,6 +18,8 @@ import { loginFlags, requireContextDirectory, withMachines } from './logins.ts';
 
 /** Milliseconds for which a removal waits for the servers to elect a leader, and to notice that the machine has stopped. */
 const removalTimeoutMs = 90_000;
+/** Milliseconds for which a removal waits for an obstacle to pass. After that, it is refused. */
+const obstacleWaitMs = 15_000;
 
 /** The `serai machine remove` command. */
 export const command = defineCommand({
@@ -53,7 +55,8 @@ After a failure or an interruption, run the same command again. It exits with 2 
     const removal = { context, flags, api };
     const plan = await readPlan(removal, args[0] ?? '');
     const destination = flags.text('ssh') || plan.Destination;
-    if (plan.State === 'running') requireRemovable(removal, plan, destination);
+    // Obstacles count only after the login: an earlier run's reset may be changing the servers right now.
+    if (plan.State === 'running') requireLogin(removal, plan, destination);
     if (destination === '') return await remove(removal, plan, undefined);
 
     let isLoggedIn = false;
@@ -65,7 +68,7 @@ After a failure or an interruption, run the same command again. It exits with 2 
         async (_session, [machine]) => {
           isLoggedIn = true;
           // The login has waited for what an earlier run left running there.
-          const now = await readPlan(removal, plan.ID);
+          const now = await readSettledPlan(removal, plan.ID);
           return await remove(removal, now, verified(removal, now, machine));
         },
       );
@@ -93,11 +96,20 @@ function readPlan({ api, context }: Removal, machine: string): Promise<MachineRe
   ).catch(explainRefusal);
 }
 
-function requireRemovable({ context, flags }: Removal, plan: MachineRemovalPlan, destination: string): void {
-  if (plan.Obstacle !== '') throw refusal(plan, plan.Obstacle);
+/** Reads the plan, and gives an obstacle a moment to pass, since a busy server can fail a single health check. */
+async function readSettledPlan(removal: Removal, machine: string): Promise<MachineRemovalPlan> {
+  const unobstructed = await poll(removal.context, { everyMs: 2_000, forMs: obstacleWaitMs }, async () => {
+    const plan = await readPlan(removal, machine);
+    return plan.Obstacle === '' && plan;
+  });
+  return unobstructed || (await readPlan(removal, machine));
+}
+
+function requireLogin({ context, flags }: Removal, plan: MachineRemovalPlan, destination: string): void {
   const { saved } = apiSettings(flags, context.env);
   if (saved?.isMachine && readContextFile(join(saved.dataDir, 'server', 'node-id'))?.trim() === plan.ServerID)
     throw refusal(plan, 'this CLI would lose its access half way. Run the command on another machine');
+  if (destination === '' && plan.Obstacle !== '') throw refusal(plan, plan.Obstacle);
   if (destination === '')
     throw new UsageError(`the cluster does not know how to log in to ${plan.Name}: pass -ssh=<user>@<host>`);
 }
@@ -170,7 +182,8 @@ async function remove(
   const { context, flags, api } = removal;
   const { ui } = context;
   const deletesData = flags.bool('delete-data');
-  if (plan.State === 'running') requireRemovable(removal, plan, machine?.host.name ?? '');
+  if (plan.Obstacle !== '') throw refusal(plan, plan.Obstacle);
+  if (plan.State === 'running') requireLogin(removal, plan, machine?.host.name ?? '');
   else if (machine) requireNoOnlyCopy(removal, plan);
   if (!(await approve(removal, plan, machine))) return 0;
 
@@ -206,7 +219,7 @@ async function retire(
 ): Promise<void> {
   const { context, flags } = removal;
   await ensureLocked();
-  const drained = await readPlan(removal, plan.ID);
+  const drained = await readSettledPlan(removal, plan.ID);
   if (drained.Obstacle !== '') throw refusal(plan, `${drained.Obstacle}. It stays drained`);
   requireNoOnlyCopy(removal, drained);
   context.ui.output(`==> Resetting ${machine.host.name}`);

@@ -20,7 +20,9 @@ test('a job is restarted in place, replaced, stopped and started again', async (
   assert.match(restarted, /All allocations restarted successfully!/);
   await eventually('every task was restarted once', waitTimeoutMs, async () => {
     const tasks = (await agent.allocs('web')).flatMap(({ TaskStates }) => Object.values(TaskStates ?? {}));
-    return tasks.every((task) => task.Restarts === 1 && task.State === 'running') ? true : undefined;
+    for (const task of tasks)
+      assert.ok(task.Restarts === 1 && task.State === 'running', JSON.stringify(task));
+    return true;
   });
   const same = (await agent.allocs('web')).map(({ ID }) => ID).sort();
   assert.deepEqual(same, before);

@@ -14,6 +14,7 @@ export {
   recoverySealingKey,
   repositoryAt,
 } from './keys.ts';
+export { initializingExitCode, recipeCommands, recipeScript } from './recipes/commands.ts';
 export { type Repository, Restic, type ResticGate, type ResticProgress, type Snapshot } from './restic.ts';
 export { hasResticFault } from './restic-errors.ts';
 export {

@@ -5,14 +5,7 @@
 
 export * from './alloc.ts';
 export * from './availability.ts';
-export {
-  backupRecipes,
-  imageRecipe,
-  initializingExitCode,
-  recipeCommands,
-  recipeScript,
-  withoutRecipeCommands,
-} from './backup-recipes.ts';
+export { backupRecipes, imageRecipe, recipeOf, scriptName, withoutRecipeCommands } from './backup-recipes.ts';
 export * from './bexpr/filter.ts';
 export { defaultDisk } from './canonicalize/group.ts';
 export { mapGroupsInSlices } from './canonicalize/group-slices.ts';

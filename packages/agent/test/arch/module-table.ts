@@ -38,7 +38,7 @@ export const layers: Readonly<Record<string, Imports>> = {
     consul: ['base', 'hcl', 'config', 'rpc', 'checks', '@serai/api'],
     volumes: ['base', 'grpc', 'model', 'state', 'rpc', 'supervisor', '@serai/api'],
     images: ['base', 'model', '@serai/api'],
-    backup: ['base', '@serai/api'],
+    backup: ['base', 'model', '@serai/api'],
     drivers: ['base', 'model', 'supervisor', 'images', '@serai/api'],
     artifact: ['base', 'supervisor'],
     mesh: ['base', 'grpc', 'pki', 'supervisor', '@serai/api'],

@@ -6,7 +6,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { globSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { recipeScript } from '#model';
+import { recipeScript } from '#backup';
 
 const bin = globSync('/usr/lib/postgresql/*/bin/postgres')
   .sort()

@@ -15,10 +15,10 @@ import {
   TaskState,
   VolumeRequest,
 } from '@serai/api';
-import { backupFaultOf } from '#backup';
+import { backupFaultOf, initializingExitCode, recipeCommands } from '#backup';
 import { AppError, must } from '#base';
 import type { ExecSession } from '#drivers';
-import { allocVolumeUses, initializingExitCode, recipeCommands } from '#model';
+import { allocVolumeUses } from '#model';
 import { mockAlloc, mockJob, mockTask, mockTaskGroup, VirtualClock } from '#testing';
 import { VolumeGate } from '../volumes/volume-gate.ts';
 import { backUpVolumes } from './back-up.ts';

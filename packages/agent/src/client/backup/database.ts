@@ -3,7 +3,8 @@
 
 import { createHash } from 'node:crypto';
 import type { BackupOrderResult, OrderedVolume } from '@serai/api';
-import { allocVolumeUses, imageRecipe, isUseOf, recipeCommands } from '#model';
+import { recipeCommands } from '#backup';
+import { allocVolumeUses, imageRecipe, isUseOf } from '#model';
 import { dumpingTask } from './dump.ts';
 import { type AskedTask, askDatabase, type CommandRun, probeDatabase } from './recipe-scripts.ts';
 import { impliedRecipe, mountOf, type VolumeTask } from './volume-tasks.ts';

@@ -2,10 +2,9 @@
 // Runs the dump and restore commands of a task's `backup` block inside that task.
 
 import { zeroTime } from '@serai/api';
-import { backupError, type ResticProgress } from '#backup';
+import { backupError, initializingExitCode, type ResticProgress, recipeCommands } from '#backup';
 import { AppError, type Clock, unlessAborted } from '#base';
 import type { ExecSession } from '#drivers';
-import { initializingExitCode, recipeCommands } from '#model';
 import { taskEvents } from '../task/task-events.ts';
 import { factsComment } from './dump-facts.ts';
 import { askDatabase, type CommandRun, probeDatabase } from './recipe-scripts.ts';

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // Runs the short scripts of a recipe, which ask a running database about itself.
 
+import { recipeScript } from '#backup';
 import { AppError, type Clock, unlessAborted } from '#base';
-import { recipeScript } from '#model';
 import type { VolumeTask } from './volume-tasks.ts';
 
 /** Timeout in milliseconds for a database to answer a recipe's questions, such as how many rows its tables have. */

@@ -16,9 +16,10 @@ import {
   TaskBackup,
   TaskVolumeBackup,
 } from '@serai/api';
+import { recipeCommands } from '#backup';
 import { AppError, must } from '#base';
 import { type Batch, type CommitOutcome, encodeRowStream, MemoryEngine } from '#engine';
-import { canonicalizeJob, recipeCommands, tasksOf, tasksUpdated } from '#model';
+import { canonicalizeJob, tasksOf, tasksUpdated } from '#model';
 import { frameError } from '#rpc';
 import {
   currentSchemaVersion,

@@ -2,15 +2,9 @@
 // Gives a job's volumes the data in another job's backups, as from production to staging. Each is an ordinary restore.
 
 import { type BackupOperation, backupPermissions, type JobSeed } from '@serai/api';
+import { recipeCommands } from '#backup';
 import { AppError, must } from '#base';
-import {
-  backupBlockOf,
-  isUseOf,
-  recipeCommands,
-  unqualifiedVolumeName,
-  type VolumeUse,
-  volumeUses,
-} from '#model';
+import { backupBlockOf, isUseOf, unqualifiedVolumeName, type VolumeUse, volumeUses } from '#model';
 import { type RecordedBackup, type StateReader, type Tx, updateBackupSource } from '#state';
 import type { AccessGuard } from '../authz/guard.ts';
 import type { BackupContext } from '../backup/context.ts';

@@ -4,6 +4,7 @@
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
+import { recipeScript } from '#backup';
 import { seededRandom } from '#base';
 import {
   exampleDrivers,
@@ -15,7 +16,7 @@ import {
   parseJob,
   shortExample,
 } from '#jobspec';
-import { canonicalizeJob, recipeScript, validateJob } from '#model';
+import { canonicalizeJob, validateJob } from '#model';
 
 const directory = new URL('../../../../../examples/jobs/', import.meta.url);
 const examples = readdirSync(directory).filter((name) => name.endsWith('.nomad.hcl'));

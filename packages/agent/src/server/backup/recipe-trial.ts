@@ -29,7 +29,7 @@ export async function tryRecipe(run: BackupRun, { row, nodeId }: Source): Promis
     const [result] = await whileReconnecting(call, () => NodeOrder.carryOut(order, call));
     if (!result?.Database) return;
     const { Database, Basis: ProvenBasis = '' } = result;
-    await saveSource(run, row, { Database, ProvenBasis, RecipeObstacle: '' });
+    await saveSource(run, row, { Database, ProvenBasis, IsProofOutdated: false, RecipeObstacle: '' });
     await run.log(
       `From now on, ${label} is backed up with the recipe ${Database.Recipe}: ${result.Notes?.join('; ')}`,
     );

@@ -72,7 +72,7 @@ export function findingsChange(
   const endsProof = Mode === 'dump' && row.ProvenBasis && Basis !== row.ProvenBasis;
   return {
     RecipeProblem: Problem,
-    ...(endsProof && { ProvenBasis: '', RecipeObstacle: changedSinceTrial }),
+    ...(endsProof && { ProvenBasis: '', IsProofOutdated: true, RecipeObstacle: changedSinceTrial }),
     ...(Database && { Database }),
     ...(Basis && Basis !== row.Basis && { Basis, ChangedMs: row.ChangedMs || nowMs }),
   };

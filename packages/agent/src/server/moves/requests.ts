@@ -3,8 +3,8 @@
 
 import { backupPermissions, HostVolume, make } from '@serai/api';
 import { AppError } from '#base';
-import { defaultMaxPause, unqualifiedVolumeName, validateHostVolume } from '#model';
-import { newBackupSource, type StateReader } from '#state';
+import { backupBlockOf, defaultMaxPause, unqualifiedVolumeName, validateHostVolume } from '#model';
+import { type BackupSourceRow, newBackupSource, type RecordedBackup, type StateReader } from '#state';
 import { hostVolumeBytes, storageCheck } from '../admission/storage-quota.ts';
 import type { AccessGuard } from '../authz/guard.ts';
 import type { BackupContext } from '../backup/context.ts';
@@ -110,7 +110,22 @@ export function chooseBackup(state: StateReader, source: Source, wanted: string)
       'invalid',
       `backup ${id} is a dump, which the volume's job cannot load: first give its task the backup recipe or restore_command again`,
     );
+  if (backup?.Mode === 'dump') requireProvenLoad(state, row, backup);
   return id;
+}
+
+/**
+ * A dump is loaded into an empty database that the job's present settings set up, which may differ from its source, as
+ * in needing no password. @throws AppError if nobody has chosen that, and a newer backup of the files exists
+ */
+function requireProvenLoad(state: StateReader, row: BackupSourceRow, dump: RecordedBackup): void {
+  if (!row.IsProofOutdated || row.Backups[0]?.Mode === 'dump') return;
+  const uses = groupsUsing(state, row).flatMap((each) => each.uses);
+  if (uses.some((use) => backupBlockOf(use)?.Mode === 'dump')) return;
+  throw new AppError(
+    'conflict',
+    `backup ${dump.ID} is a dump, and the database's image or settings have changed since its recipe passed a rehearsal, so it may come back with other logins or settings. Run "serai backup verify -rehearse ${row.ID.slice(0, 8)}" first, restore a backup of its files, or accept that by naming the recipe in the job`,
+  );
 }
 
 /** Returns a volume and the others that its allocations use, which must move together. */

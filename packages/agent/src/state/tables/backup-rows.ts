@@ -114,6 +114,8 @@ export interface BackupSourceRow extends VolumeLifecycle {
   readonly Database?: VolumeDatabase | null;
   /** The `Basis` with which the recipe of `Database` has passed its trial, or ''. While it is set, that recipe is the default. */
   readonly ProvenBasis?: string;
+  /** Whether a change of the `Basis` has ended that proof, and no trial has passed since. */
+  readonly IsProofOutdated?: boolean;
   /** As in `BackupSource`. */
   readonly RecipeObstacle?: string;
   /** As in `BackupOrderResult`, of the last backup that had one. */

@@ -178,6 +178,23 @@ test('a proof ends when what it has covered changes, also without rehearsals', a
   assert.deepEqual((await modes())?.slice(0, 2), ['freeze', 'freeze']);
 });
 
+test('once the settings have changed, earlier dumps are restored only after the recipe has passed again', async (t) => {
+  const { scene, machine, id, after } = await production(t);
+  await scene.backUp();
+  await after(300_000);
+  await scene.backUp();
+  machine.findings = { Database, Basis: 'an empty database now needs no password' };
+  await scene.backUp();
+  const [files, ...dumps] = ((await scene.source(id)).Backups ?? []).slice(0, 3);
+  assert.deepEqual([files?.Mode, ...dumps.map(({ Mode }) => Mode)], ['freeze', 'dump', 'dump']);
+  for (const { ID } of dumps) await assert.rejects(scene.restore(id, ID), /other logins or settings/);
+  assert.deepEqual(scene.orders('load'), []);
+
+  await after(300_000);
+  await scene.restore(id, dumps[1]?.ID);
+  assert.equal(scene.orders('load').length, 1);
+});
+
 test("a node of the previous release gets neither backups nor restores with an image's recipe", async (t) => {
   const { scene, machine, id, after, modes } = await production(t);
   await scene.backUp();

@@ -12,6 +12,7 @@ import { after, before, describe, test } from 'node:test';
 import { eventually } from '../e2e/stage/program.ts';
 import { buildShippedPackage, debianImage } from './images.ts';
 import { Vm, vmAddress } from './vm.ts';
+import { checkOutboundRules, checkPublishedPorts } from './vm-firewall.ts';
 import { VmProject } from './vm-project.ts';
 import { checkMemoryLimit, checkReboot, checkRelease, checkRestore } from './vm-project-checks.ts';
 import { checkTunnel, enforceWgProfile } from './vm-tunnel.ts';
@@ -106,6 +107,11 @@ describe('Debian 13 in a virtual machine', () => {
     assert.doesNotMatch(summary, /^Tunnel/m);
     await checkTunnel(vm, { directory, summary, deploy });
   });
+
+  test('published ports obey ufw, also after a reload', () => checkPublishedPorts(vm, deploy));
+
+  test("a tenant's tasks reach a private address only once it is granted", () =>
+    checkOutboundRules(vm, directory));
 
   const setUpBackups = shared(async () => {
     await vm.ok('mkdir /srv/backups; serai backup setup /srv/backups');

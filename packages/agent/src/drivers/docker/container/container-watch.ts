@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
-// Reports when containers exit, using one event stream for all of them. Whenever the stream reconnects, each container
-// is inspected once, so no exit is missed.
+// Reports when containers exit, using one event stream for all of them. Each container is also inspected whenever the
+// stream reconnects, and at long intervals, so no exit is missed.
 
 import { decode } from '@serai/api';
 import { AppError, backoffMs, type Clock, type Logger } from '#base';
@@ -11,6 +11,8 @@ import { ContainerEvent, ContainerInspect } from '../engine/objects.ts';
 
 /** Interval in milliseconds at which containers are polled while there is no event stream. */
 const pollIntervalMs = 500;
+/** Interval in milliseconds at which containers are inspected despite the stream, since an overloaded daemon can lose an exit. */
+const recheckIntervalMs = 60_000;
 /** Interval in milliseconds of a timer whose only purpose is to keep the process alive. */
 const holdMs = 3_600_000;
 /** Delay in milliseconds before a killed container is inspected again, since OOM kills are often reported late. */
@@ -172,7 +174,7 @@ export class ContainerWatcher {
     this.#stream = new AbortController();
     const { isPodman } = await this.#engine.info();
     // Podman sends no response until the first event, and its filter calls the event `died` instead of `die`.
-    const looks = isPodman
+    let looks = isPodman
       ? this.#clock.every(pollIntervalMs, () => this.#inspectAll(), { unref: true })
       : undefined;
     if (isPodman) this.#connected.resolve();
@@ -184,6 +186,7 @@ export class ContainerWatcher {
         isBackground: true,
       });
       looks?.cancel();
+      looks = this.#clock.every(recheckIntervalMs, () => this.#inspectAll(), { unref: true });
       this.#connected.resolve();
       this.#inspectAll();
       for await (const event of jsonLines(stream)) this.#take(decode(ContainerEvent, event));

@@ -25,6 +25,8 @@ interface Group {
 
 const group = ({ name, driver, mode, port }: Group, script: string): string => `
   group "${name}" {
+    # Under emulation, Docker can miss the timeout of a start.
+    restart { attempts = 10 }
     network {
       mode = "${mode}"
       ${port ? `port "http" {\n static = ${port}\n to = 8080\n }` : ''}

@@ -248,6 +248,8 @@ export const listedLimits: Readonly<Record<string, readonly string[]>> = {
     'maxBehindEvents',
     'maxBehindBatches',
     'maxSources',
+    'maxContainerLogRate',
+    'maxContainerLogBurst',
     'maxLineLength@http/logs',
     'maxLogSearchLines',
     'maxLogSearchChars',

@@ -55,7 +55,11 @@ export function notificationText(
   const fits = (text: string): boolean => Buffer.byteLength(text) <= maxBytes;
   const headlines = Alerts.map((alert) => escapeText(headline(alert)));
   const full = Alerts.map((alert, at) => {
-    const details = [alert.Why, alert.Next && `Next: ${alert.Next}`, alert.Command].filter(Boolean);
+    const details = [
+      alert.Why,
+      alert.Next && `Next: ${alert.Next}`,
+      alert.LastLines?.Command ?? alert.Command,
+    ].filter(Boolean);
     return [headlines[at], ...details.map((line) => `  ${escapeText(oneLine(line))}`)].join('\n');
   }).join('\n');
   if (fits(full)) return full;

@@ -12,6 +12,7 @@ export * from './keeper/kept-process.ts';
 export * from './keeper/kept-worker-runtime.ts';
 export { type SocketGrant, socketGrantName } from './keeper/protocol.ts';
 export { openSharedMemory, type SharedMemory } from './keeper/shared-memory.ts';
+export * from './log-times.ts';
 export {
   type AdoptedTask,
   findExecutorChild,

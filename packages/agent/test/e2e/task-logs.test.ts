@@ -18,7 +18,7 @@ const job = `job "report" {
       driver = "raw_exec"
       config {
         command = "/bin/sh"
-        args    = ["-c", "echo hello from $NOMAD_NAMESPACE; echo Failure in $NOMAD_NAMESPACE >&2"]
+        args    = ["-c", "echo hello from $NOMAD_NAMESPACE; sleep 0.2; echo Failure in $NOMAD_NAMESPACE >&2; sleep 0.2; echo 2001-01-01T00:00:00Z bye"]
       }
     }
   }
@@ -59,8 +59,13 @@ test('logs outlive their allocation and job, and only their own namespace can se
   for (const namespace of ['shop', 'blog']) {
     await until(
       'output',
-      async () => (await run(`job logs -namespace=${namespace} -grep=failure report`)).stdout,
+      async () => (await run(`job logs -namespace=${namespace} -grep=bye report`)).stdout,
     );
+    const texts = (await ok(`job logs -namespace=${namespace} report`)).match(/(?<=\| )\w+/g);
+    assert.deepEqual(texts, ['hello', 'Failure', '2001']);
+    const cut = await run(`job logs -namespace=${namespace} -bytes=30 report`);
+    assert.deepEqual(cut.stdout.match(/(?<=\| )\w+/g), ['Failure', '2001']);
+    assert.match(cut.stderr, /Older lines are left out/);
     await ok(`job stop -purge -detach -namespace=${namespace} report`);
   }
   await until('garbage collection', async () => {
@@ -70,14 +75,15 @@ test('logs outlive their allocation and job, and only their own namespace can se
 
   const { stderr: hint } = await run('job logs -namespace=shop report');
   assert.match(await ok(/: serai (job logs .*)/.exec(hint)?.[1] ?? ''), /Failure in shop/);
-  const found = await ok('job logs -namespace=shop -since=1h -grep=failure report', reader);
+  const found = await ok('job logs -namespace=shop -since=1d -grep=failure report', reader);
   assert.match(found, /^\d{4}-\S+Z [0-9a-f]{8} app \| Failure in shop\n$/);
   assert.equal(await ok('job logs -namespace=shop -until=1h report', reader), '');
   const newer = await run('job logs -namespace=shop -limit=1 report', reader);
   const cursor = /-cursor (\S+)/.exec(newer.stderr)?.[1];
   const older = await run(`job logs -namespace=shop -limit=1 -cursor=${cursor} report`, reader);
   assert.equal(older.stdout + newer.stdout, await ok('job logs -namespace=shop -limit=2 report', reader));
-  assert.doesNotMatch(older.stderr, /Older lines/);
+  assert.match(older.stdout + newer.stdout, /Failure.*bye/s);
+  assert.doesNotMatch((await run('job logs -namespace=shop -limit=3 report', reader)).stderr, /Older lines/);
   for (const [flags, message] of [
     ['-namespace=shop -cursor=next', /cursor must be a value/],
     ['-namespace=blog -since=1h', /Permission denied/],

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Issues that need an operator's attention: what is failing, waiting or expiring in a region. Not in Nomad.
 
-import { bool, int, list, map, opt, type Static, str, struct, time } from '../schema.ts';
+import { bool, int, list, map, opt, ptr, type Static, str, struct, time } from '../schema.ts';
 
 /**
  * One entry of the report of cluster problems that need an operator's attention, such as a crashing task or a down
@@ -31,6 +31,8 @@ export const AttentionItem = struct('AttentionItem', {
   Next: str,
   /** The recommended action as a command, or '' if there is none. */
   Command: str,
+  /** After a crash: the task, the time up to which a log search finds its last lines, and the command that prints them. */
+  LastLines: opt(ptr(struct('CrashLines', { Task: str, Until: str, Command: str }))),
   Since: time,
   /** When something expires or is due. The zero time means never. */
   Until: time,

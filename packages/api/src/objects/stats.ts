@@ -121,6 +121,16 @@ export const StreamFrame = struct('StreamFrame', {
 });
 export interface StreamFrame extends Static<typeof StreamFrame> {}
 
+/** A frame of a task's log with the times at which it was written. Not in Nomad. */
+export const TimedLogFrame = struct('TimedLogFrame', {
+  ...StreamFrame.fields,
+  /** Pairs of an offset in `Data` and the Unix microseconds that apply from there on. */
+  Times: opt(list(int)),
+  /** Set in the first frame if older lines are left out because of the limit of bytes. */
+  IsCut: opt(bool),
+});
+export interface TimedLogFrame extends Static<typeof TimedLogFrame> {}
+
 /** A server in the gossip pool. */
 export const AgentMember = struct('AgentMember', {
   Name: str,

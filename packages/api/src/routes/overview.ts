@@ -154,6 +154,8 @@ export const overviewRoutes = routeGroup('overview', {
       group: text,
       task: text,
       type: text,
+      /** Prefixes of the IDs of allocations that are not searched. */
+      except: texts,
       limit: wholeOr(1_000),
     },
     response: json(LogSearchResult),
@@ -171,7 +173,13 @@ export const overviewRoutes = routeGroup('overview', {
       type: text,
       alloc: texts,
       follow: flag,
+      /** Further jobs of the namespace whose logs are merged in, such as runs of scheduled services. */
+      run: texts,
       bytes: wholeOr(20_000),
+      /** Number of lines from the end of each task's output. */
+      tail: whole,
+      since: text,
+      until: text,
       ended: flagOn,
     },
     response: streamResponse,

@@ -4,7 +4,7 @@
 import { AllocFileInfo } from '../objects/stats.ts';
 import { readsObject, readsWithClients, returnsSecret, toNode } from '../permissions/access.ts';
 import { anyOf } from '../permissions/requirement.ts';
-import { bool, int, list, ptr, str, struct } from '../schema.ts';
+import { bool, int, list, opt, ptr, str, struct } from '../schema.ts';
 import { method, queryMeta, queryOptions, streamMethod } from './method.ts';
 import { StreamErrWrapper } from './stream-frames.ts';
 
@@ -33,6 +33,11 @@ export const FileSystem_Logs = streamMethod(
       Origin: str,
       PlainText: bool,
       Follow: bool,
+      /**
+       * Not in Nomad. Asks for `TimedLogFrame`s of the lines within the last `Offset` bytes that are in a period, and
+       * among the task's last `Tail` lines. A negative `Tail` and times of 0 select everything.
+       */
+      Timed: opt(ptr(struct('TimedLogRange', { Tail: int, SinceMs: int, UntilMs: int }))),
       ...queryOptions,
     }),
     receive: StreamErrWrapper,

@@ -4,7 +4,7 @@
 import { LogSearchResult } from '../objects/log-search.ts';
 import { onNode, reads, toNode } from '../permissions/access.ts';
 import { anyOf } from '../permissions/requirement.ts';
-import { int, str, struct } from '../schema.ts';
+import { int, list, opt, str, struct } from '../schema.ts';
 import { method, queryMeta, queryOptions } from './method.ts';
 
 /** Empty strings and an `UntilMs` of 0 match everything. Times are Unix milliseconds. */
@@ -18,6 +18,8 @@ const search = {
   UntilMs: int,
   Cursor: str,
   Limit: int,
+  /** Prefixes of the IDs of allocations that are not searched. */
+  Except: opt(list(str)),
   ...queryOptions,
 };
 const reply = struct('LogSearchResponse', { Result: LogSearchResult, ...queryMeta });

@@ -67,6 +67,11 @@ export const linkTo = {
   ): string => to(`apps/${encodePathSegment(ID)}@${Namespace}${view === '' ? '' : `/${view}`}`, query),
   operation: ({ ID, Namespace }: { readonly ID: string; readonly Namespace: string }): string =>
     to(`operations/${encodePathSegment(ID)}`, { namespace: Namespace }),
+  /** The lines that a task wrote before it crashed. */
+  lastLines: (
+    { ID, Namespace }: { readonly ID: string; readonly Namespace: string },
+    { Task, Until }: { readonly Task: string; readonly Until: string },
+  ): string => to('logs/search', { job: ID, namespace: Namespace, task: Task, until: Until }),
   evaluation: (id: string): string => to('evaluations', { id }),
 } as const;
 

@@ -62,7 +62,7 @@ function print({ ui, clock }: CommandContext, attention: Attention): void {
     );
     if (item.Why !== '') ui.output(`  why:  ${item.Why}`);
     if (item.Next !== '') ui.output(`  next: ${item.Next}`);
-    if (item.Command !== '') ui.output(`  $ ${item.Command}`);
+    if (item.Command !== '') ui.output(`  $ ${item.LastLines?.Command ?? item.Command}`);
   }
   if (total > items.length) ui.output(`\n${total - items.length} more are not shown: fix these first.`);
   const hidden = (attention.Hidden ?? []).map(({ Part, Needed }) => `${Part} (needs ${Needed})`);

@@ -12,18 +12,12 @@ const colors: readonly Color[] = ['cyan', 'green', 'yellow', 'blue'];
 
 /** The CLI flags for the amount and format of a job's merged logs. */
 export const jobLogFlags = {
-  bytes: {
-    kind: 'int',
-    hint: 'number',
-    default: 20_000,
-    help: 'Number of bytes to read from the end of each log.',
-  },
+  bytes: { kind: 'int', hint: 'number', help: 'Number of bytes to read from the end of each log.' },
   json: { kind: 'bool', help: 'Print one JSON object per line.' },
 } satisfies FlagSpecs;
 
 /**
- * Prints the response of `/v1/job/:id/logs`, each line with its allocation and task. `tasks` limits it to those, and
- * `skip` is the result of `linesBeforeTail`.
+ * Prints the response of `/v1/job/:id/logs`, each line with its allocation and task. `tasks` limits it to those.
  * Returns the number of lines that tasks wrote.
  * @throws AppError `denied` if the token may not read a log
  */
@@ -33,18 +27,16 @@ export async function printJobLogs(
   {
     json,
     tasks = [],
-    skip,
     format = (line) => formatJobLogLine(ui, line),
   }: {
     readonly format?: (line: JobLogLine) => string;
     readonly json: boolean;
     readonly tasks?: readonly string[];
-    readonly skip?: ReadonlyMap<string, number> | undefined;
   },
 ): Promise<number> {
   let rest = '';
   let printed = 0;
-  const toSkip = new Map(skip);
+  let isCut = false;
   const reported = new Set<string>();
   for await (const text of untilInterrupted(chunks, signal)) {
     const lines = (rest + text).split('\n');
@@ -60,11 +52,8 @@ export async function printJobLogs(
         continue;
       }
       reported.clear();
-      const left = toSkip.get(logOf(found)) ?? 0;
-      if (left > 0) {
-        toSkip.set(logOf(found), left - 1);
-        continue;
-      }
+      if (found.IsCut && !isCut) ui.warn('Older lines are left out. To print them, raise -bytes.');
+      isCut ||= found.IsCut === true;
       ui.output(json ? line : format(found));
       printed += 1;
     }
@@ -78,26 +67,6 @@ async function explainEnd({ Task, Node, Error: failure = '' }: Partial<JobLogLin
   if (hasReason(failure, 'permission-denied'))
     throw new AppError('denied', `Error reading the logs of task ${Task}: ${failure}`);
   return hasReason(failure, 'unknown-node') ? `its node ${Node} is no longer in the cluster` : failure;
-}
-
-const logOf = ({ Alloc, Task, Stream }: Partial<JobLogLine>): string => `${Alloc} ${Task} ${Stream}`;
-
-/** Counts, for each log in a response of `/v1/job/:id/logs`, the lines that come before its last `tail`. */
-export async function linesBeforeTail(
-  chunks: AsyncIterable<string>,
-  tail: number,
-): Promise<Map<string, number>> {
-  const counts = new Map<string, number>();
-  let rest = '';
-  for await (const text of chunks) {
-    const lines = (rest + text).split('\n');
-    rest = lines.pop() ?? '';
-    for (const line of lines) {
-      const found = decode(JobLogLine, JSON.parse(line));
-      if (!found.Error) counts.set(logOf(found), (counts.get(logOf(found)) ?? -tail) + 1);
-    }
-  }
-  return counts;
 }
 
 /** Ctrl-C is the normal way to stop following logs, so the error of the canceled request is dropped. */

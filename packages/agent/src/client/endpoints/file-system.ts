@@ -16,7 +16,9 @@ import type { AllocRunner } from '../alloc-runner/alloc-runner.ts';
 import { AllocFiles } from '../files/alloc-files.ts';
 import { FileFollower } from '../files/file-follower.ts';
 import { FrameWriter } from '../files/frame-writer.ts';
-import { readLog } from '../files/log-reader.ts';
+import { type LogReaderOptions, readLog } from '../files/log-reader.ts';
+import type { AllocLogs } from '../logs/stream-files.ts';
+import { ChunkTimes, findLogStart, type LogRange } from '../logs/timed-log.ts';
 import type { Timed } from './timed.ts';
 
 /** Interval in milliseconds between heartbeats on an idle file stream. */
@@ -32,18 +34,21 @@ export interface FileSystemDependencies {
   readonly clock: Clock;
   readonly timed: Timed;
   readonly runner: (allocId: string) => AllocRunner;
+  readonly logsOf: (runner: AllocRunner) => Promise<AllocLogs>;
 }
 
 /** Serves `FileSystem.*`: lists, reads and follows the files and logs of allocations. */
 export class FileSystemEndpoint {
   readonly #clock: Clock;
   readonly #runner: (allocId: string) => AllocRunner;
+  readonly #logsOf: FileSystemDependencies['logsOf'];
   readonly #timed: Timed;
   readonly #streams = new SharedSlots(maxFileStreams);
 
   constructor(dependencies: FileSystemDependencies) {
     this.#clock = dependencies.clock;
     this.#runner = dependencies.runner;
+    this.#logsOf = dependencies.logsOf;
     this.#timed = dependencies.timed;
   }
 
@@ -130,10 +135,40 @@ export class FileSystemEndpoint {
       isOver: () => runner.isOver,
     } as const;
     const writer = new FrameWriter(stream, request.PlainText);
+    if (request.Timed) {
+      const { Tail, SinceMs, UntilMs } = request.Timed;
+      const range = {
+        task: request.Task,
+        type,
+        bytes: request.Offset,
+        lines: Tail < 0 ? Infinity : Tail,
+        sinceUs: SinceMs * 1_000,
+        untilUs: UntilMs > 0 ? UntilMs * 1_000 + 999 : Infinity,
+      };
+      return await this.#timedLogs(await this.#logsOf(runner), { options, range, writer }, signal);
+    }
     const beat = this.#heartbeat(writer);
     for await (const chunk of readLog(options, this.#clock, signal)) {
       if (chunk) await writer.write(chunk);
       else await beat();
+    }
+  }
+
+  /** Sends a log with its times. A heartbeat follows the existing output at once, so that readers can merge logs. */
+  async #timedLogs(
+    logs: AllocLogs,
+    { options, range, writer }: { options: LogReaderOptions; range: LogRange; writer: FrameWriter },
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { index, offset, isCut } = await findLogStart(logs, range, signal);
+    if (isCut) await writer.write({ isCut });
+    const times = new ChunkTimes(logs, range);
+    const beat = this.#heartbeat(writer);
+    let isCaughtUp = false;
+    for await (const chunk of readLog({ ...options, origin: { index }, offset }, this.#clock, signal)) {
+      if (chunk) await writer.write({ ...chunk, times: await times.of(chunk, this.#clock.nowMs()) });
+      else await (isCaughtUp ? beat() : writer.heartbeat());
+      isCaughtUp ||= !chunk;
     }
   }
 

@@ -67,7 +67,9 @@ export function registerClient(router: Router, client: ServedClient): void {
   const runner = (allocId: string): AllocRunner => parts().allocs.get(allocId);
   const timed = rpcTimer(clock, metrics);
   const own = { timed, checkNode: (id: string) => checkNode(id, nodeId()) };
-  new FileSystemEndpoint({ clock, timed, runner }).register(router);
+  new FileSystemEndpoint({ clock, timed, runner, logsOf: (each) => parts().logs.current(each) }).register(
+    router,
+  );
   new ExecEndpoint({ timed, log, runner, disabled: client.disableRemoteExec }).register(router);
   registerNetworkTrial(router, { runner, disableRemoteExec: client.disableRemoteExec });
   router.handle(ClientNetwork_Dial, async ({ Addresses }) => ({

@@ -9,6 +9,9 @@ export interface FrameFields {
   readonly file?: string;
   readonly offset?: number;
   readonly event?: 'file deleted' | 'file truncated';
+  /** The `Times` and `IsCut` of a `TimedLogFrame`. */
+  readonly times?: readonly number[];
+  readonly isCut?: boolean;
 }
 
 /** Writes file chunks and heartbeats to a file system stream, as raw bytes or JSON frames. */
@@ -32,6 +35,8 @@ export class FrameWriter {
       ...(frame.data ? { Data: frame.data.toString('base64') } : {}),
       ...(frame.file ? { File: frame.file } : {}),
       ...(frame.event ? { FileEvent: frame.event } : {}),
+      ...(frame.times ? { Times: frame.times } : {}),
+      ...(frame.isCut ? { IsCut: true } : {}),
     };
     await this.#stream.send({ Error: null, Payload: Buffer.from(JSON.stringify(json)) });
   }

@@ -3,7 +3,7 @@
 
 import { AppError, type Clock, SafeDir } from '#base';
 import { type FileChunk, FileFollower } from './file-follower.ts';
-import { findPosition, type LogFile, logFilesOf } from './log-files.ts';
+import { findPosition, type LogFile, type LogPosition, logFilesOf } from './log-files.ts';
 
 /** Which task log to read (stdout or stderr), where to start, and whether to follow it. */
 export interface LogReaderOptions {
@@ -11,7 +11,8 @@ export interface LogReaderOptions {
   readonly root: string;
   readonly task: string;
   readonly type: 'stdout' | 'stderr';
-  readonly origin: 'start' | 'end';
+  /** A number of bytes from the log's start or end, or an offset in the file with an index. */
+  readonly origin: 'start' | 'end' | { readonly index: number };
   readonly offset: number;
   readonly follow: boolean;
   /** Whether the task will write no more, which ends following at the end of the last file. */
@@ -23,6 +24,7 @@ export interface LogChunk {
   readonly data: Buffer;
   /** Relative to the allocation's directory. */
   readonly file: string;
+  readonly index: number;
   readonly offset: number;
 }
 
@@ -39,12 +41,12 @@ export async function* readLog(
 ): AsyncGenerator<LogChunk | undefined> {
   const dir = new SafeDir(options.root);
   let files = await listLogs(dir, options);
-  let position = findPosition(files, options.origin, options.offset);
+  let position = startOf(files, options);
   while (!position && options.follow && !options.isOver?.()) {
     yield undefined;
     await clock.sleep(200, signal);
     files = await listLogs(dir, options);
-    position = findPosition(files, options.origin, options.offset);
+    position = startOf(files, options);
   }
   if (!position) return;
   let { offset } = position;
@@ -58,6 +60,12 @@ export async function* readLog(
     }
     unread = (await listLogs(dir, options)).filter(({ index }) => index > newest);
   }
+}
+
+function startOf(files: readonly LogFile[], { origin, offset }: LogReaderOptions): LogPosition | undefined {
+  if (typeof origin === 'string') return findPosition(files, origin, offset);
+  const file = files.find(({ index }) => index >= origin.index);
+  return file && { file, offset: file.index === origin.index ? offset : 0 };
 }
 
 interface OneFile {
@@ -87,7 +95,8 @@ async function* readOne(one: OneFile): AsyncGenerator<LogChunk | undefined> {
       // Checked first, so that the read below sees everything that the task wrote.
       const over = one.options.isOver?.() === true;
       const chunk: FileChunk = await follower.next();
-      if (chunk.kind === 'data') yield { data: chunk.data, file: path, offset: chunk.offset };
+      if (chunk.kind === 'data')
+        yield { data: chunk.data, file: path, index: one.file.index, offset: chunk.offset };
       else if (chunk.kind === 'truncated') continue;
       // Anything written between the previous read and the rotation has now been read.
       else if (rotated || chunk.kind === 'deleted' || !one.options.follow) return;

@@ -3,10 +3,12 @@
 // need, so nothing is kept in memory: `<namespace>.<job hash>.<parent job hash>.<last output>.<bytes>.<allocation>`.
 
 import { createHash } from 'node:crypto';
+import { createReadStream } from 'node:fs';
 import { mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { decode, int, list, str, struct } from '@serai/api';
 import { type Clock, diskReserves, type Metrics, Semaphore } from '#base';
+import { LogTimeReader } from '#supervisor';
 import type { HostReader } from '../host/host-reader.ts';
 import {
   type LogRetentionOptions,
@@ -17,11 +19,9 @@ import {
   streamBytesOf,
 } from './retention-plan.ts';
 import {
+  type AllocLogs,
   type LogDirectory,
   type LoggedAlloc,
-  type LogStream,
-  listLogStreams,
-  logDirectoryOf,
   readLogRange,
   type StreamFile,
 } from './stream-files.ts';
@@ -41,16 +41,6 @@ const manifest = struct('RetainedLogs', {
   streams: list(struct('RetainedLogStream', { task: str, type: str, files: list(file) })),
 });
 
-/** The logs of one allocation with all that a search needs, whether it is on the node or was garbage collected. */
-export interface AllocLogs {
-  readonly directory: LogDirectory;
-  readonly group: string;
-  readonly createIndex: number;
-  readonly createdMs: number;
-  readonly timeIndex: string;
-  readonly streams: readonly LogStream[];
-}
-
 /** The directory of one allocation's retained logs. */
 export interface RetainedLogs extends RetainedSize {
   readonly name: string;
@@ -58,15 +48,8 @@ export interface RetainedLogs extends RetainedSize {
   readonly jobHashes: readonly string[];
 }
 
+const timesNameOf = ({ name }: StreamFile): string => `${name}.times`;
 const hashOf = (jobId: string): string => createHash('sha256').update(jobId).digest('base64url').slice(0, 22);
-
-/** Describes the logs of an allocation that is still on this node. */
-export async function currentLogsOf(runner: LoggedAlloc, timeIndex: string): Promise<AllocLogs> {
-  const { TaskGroup: group, CreateIndex: createIndex, CreateTime } = runner.alloc;
-  const createdMs = Math.floor(Number(CreateTime) / 1e6);
-  const streams = await listLogStreams(runner);
-  return { directory: logDirectoryOf(runner), group, createIndex, createdMs, timeIndex, streams };
-}
 
 interface ArchiveDependencies {
   readonly clock: Clock;
@@ -102,17 +85,28 @@ export class LogArchive {
       JSON.parse(await readFile(join(this.#path, name, 'manifest.json'), 'utf8')),
     );
     const streams = (stored.streams ?? []).map((stream) => ({ ...stream, files: stream.files ?? [] }));
-    return { ...stored, streams, directory: { root: this.#path, path: name } };
+    const timesPath: AllocLogs['timesPath'] = (_, each) => join(this.#path, name, timesNameOf(each));
+    return { ...stored, streams, timesPath, directory: { root: this.#path, path: name } };
   }
 
   /** Copies an allocation's newest output, up to a quarter of its namespace's limit. */
-  async keep({ id, alloc }: LoggedAlloc, { directory, ...logs }: AllocLogs): Promise<void> {
+  async keep({ id, alloc }: LoggedAlloc, { directory, timesPath, ...logs }: AllocLogs): Promise<void> {
     const { maxSizeBytes, maxNamespaceSizeBytes } = this.#limits;
     const streams = newestOutput(logs.streams, Math.min(maxSizeBytes, maxNamespaceSizeBytes) / 4);
     const files = streams.flatMap((stream) => stream.files);
     if (files.length === 0) return;
     const text = JSON.stringify({ ...logs, streams });
-    const overhead = allocOverheadBytes + text.length + files.length * fileOverheadBytes;
+    const times = [];
+    for (const stream of streams)
+      for (const each of stream.files) {
+        const path = timesPath(stream, each);
+        const range = await new LogTimeReader(path).storedRangeFrom(each.start);
+        if (range.bytes > 0) times.push({ ...range, path, name: timesNameOf(each) });
+      }
+    const overhead = times.reduce(
+      (sum, each) => sum + each.bytes,
+      allocOverheadBytes + text.length + (files.length + times.length) * fileOverheadBytes,
+    );
     const bytes = streams.reduce((sum, stream) => sum + streamBytesOf(stream), overhead);
     // A task can set the time of its files, which must not extend their retention.
     const lastMs = files.reduce((last, { modifiedMs }) => Math.max(last, modifiedMs), 0);
@@ -129,6 +123,11 @@ export class LogArchive {
       try {
         for (const each of files)
           await writeFile(join(incoming, each.name), chunksOf(directory, each), { mode: 0o600, flush: true });
+        for (const { name, path, start } of times)
+          await writeFile(join(incoming, name), createReadStream(path, { start }), {
+            mode: 0o600,
+            flush: true,
+          });
         await writeFile(join(incoming, 'manifest.json'), text, { mode: 0o600, flush: true });
         await rename(incoming, join(this.#path, name));
       } finally {

@@ -3,7 +3,7 @@
 // opentelemetry-proto and google.rpc.Status. Pure.
 
 import { type ProtoField, ProtoWriter, protoFields } from '#grpc';
-import { otlpResourceOf, otlpTimeNs, type ShippedLines } from './sink-formats.ts';
+import { otlpResourceOf, type ShippedLines } from './sink-formats.ts';
 
 /** Encodes log lines as an ExportLogsServiceRequest. */
 export function encodeOtlpProtobuf(batch: ShippedLines): Uint8Array {
@@ -19,11 +19,11 @@ export function encodeOtlpProtobuf(batch: ShippedLines): Uint8Array {
     for (const [key, value] of Object.entries(otlpResourceOf(batch))) keyValue(1, key, value);
   };
   const scopeLogs = (): void => {
-    for (const [at, line] of batch.lines.entries())
+    for (const { stream, timeUs, text } of batch.lines)
       writer.message(2, () => {
-        writer.fixed64(1, otlpTimeNs(batch, at));
-        anyValue(5, line);
-        keyValue(6, 'log.iostream', batch.labels.stream);
+        writer.fixed64(1, BigInt(timeUs) * 1_000n);
+        anyValue(5, text);
+        keyValue(6, 'log.iostream', stream);
       });
   };
   writer.message(1, () => {

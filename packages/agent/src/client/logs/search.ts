@@ -3,19 +3,19 @@
 
 import { createHash } from 'node:crypto';
 import type { ClientLogs_Search, LogSearchLine, RequestOf } from '@serai/api';
-import { timestampInLogLine } from '#base';
 import { formatLogCursor, type NewestLogLines, parseLogCursor } from '#model';
-import type { AllocLogs } from './archive.ts';
-import { type LogDirectory, type LogStream, readLogRange, type StreamFile } from './stream-files.ts';
-import { timeMarksOf } from './time-index.ts';
+import { logTimeAt } from '#supervisor';
+import { LineTimes, linesBackward } from './line-times.ts';
+import { type AllocLogs, backwardChunkBytes, chunksBackward, type LogStream } from './stream-files.ts';
 
-/** Number of bytes that a log search reads at a time. Longer lines are split. */
-const chunkBytes = 64 * 1024;
-/** Milliseconds by which a line's own timestamp may precede its writing, since many are rounded down to seconds. */
-const roundingMs = 1_000;
-/** The latest time that a cursor can hold, in Unix milliseconds. */
-const lastCursorMs = 2 ** 48 - 1;
-const newline = 0x0a;
+/** A time after all output, in Unix milliseconds. */
+const lastCursorMs = 2 ** 42;
+
+/** Milliseconds by which a file's modification time may precede the time of its last line: its clock is coarser. */
+const fileTimeLagMs = 100;
+
+/** Returns the last microsecond of a millisecond. */
+const endOfMs = (ms: number): number => Math.ceil(ms) * 1_000 + 999;
 
 /** A running search in the task logs of one node. */
 export interface LogSearch {
@@ -40,8 +40,8 @@ export function scanOfAlloc(
 ): LogScan {
   const { Group, Task, Stream } = search.query;
   const end = formatLogCursor({
-    timeMs: Math.ceil(endedMs),
-    streamId: 'f'.repeat(16),
+    timeUs: endOfMs(endedMs + fileTimeLagMs),
+    streamId: 'f'.repeat(13),
     fileIndex: 0,
     offset: 0,
   });
@@ -54,7 +54,7 @@ export function scanOfAlloc(
     },
   });
   const step = async (): Promise<LogScan[]> => {
-    const logs = endedMs < oldestWantedMs(search) ? undefined : await open();
+    const logs = endedMs + fileTimeLagMs < oldestWantedMs(search) ? undefined : await open();
     if (!logs || (Group !== '' && Group !== logs.group)) return [];
     return logs.streams
       .filter(({ task, type }) => ['', task].includes(Task) && ['', type].includes(Stream))
@@ -99,7 +99,7 @@ export async function runLogScans(
 
 /** Whether a log search that stopped at a cursor got anywhere, so that repeating it from there helps. */
 export const hasAdvanced = ({ query }: LogSearch, cursor: string): boolean =>
-  query.Cursor === '' ? parseLogCursor(cursor)?.timeMs !== lastCursorMs : cursor < query.Cursor;
+  query.Cursor === '' ? (parseLogCursor(cursor)?.timeUs ?? 0) < lastCursorMs * 1_000 : cursor < query.Cursor;
 
 /** Returns the time in Unix milliseconds before which no line can be part of a log search's result anymore. */
 function oldestWantedMs({ query, found }: LogSearch): number {
@@ -120,72 +120,46 @@ async function* searchStream(search: LogSearch, { logs, stream, of }: Source): A
   const streamId = createHash('sha256')
     .update(`${of.Alloc}/${of.Task}/${of.Stream}`)
     .digest('hex')
-    .slice(0, 16);
+    .slice(0, 13);
   const before = parseLogCursor(query.Cursor);
   // The stream in which the previous page ended is read from that position.
   const resume = before?.streamId === streamId ? before : undefined;
-  const untilMs = Math.min(query.UntilMs || Infinity, before?.timeMs ?? Infinity);
+  const untilUs = Math.min(query.UntilMs ? endOfMs(query.UntilMs) : Infinity, before?.timeUs ?? Infinity);
   // Never rises while reading backward, so sorting by time keeps a stream's lines in order.
-  let timeMs = resume?.timeMs ?? Infinity;
-  for (const [at, file] of [...stream.files.entries()].reverse()) {
+  let timeUs = resume?.timeUs ?? Infinity;
+  for (const file of stream.files.toReversed()) {
     if (resume && file.index > resume.fileIndex) continue;
-    let end = file.index === resume?.fileIndex ? Math.min(file.end, resume.offset) : file.end;
-    const openedMs = stream.files[at - 1]?.modifiedMs ?? Math.min(logs.createdMs, file.modifiedMs);
-    const marks = timeMarksOf(logs.timeIndex, file);
-    // The allocation's creation time is a server's, so this node's first mark can precede it.
-    if (Math.min(openedMs, marks[0]?.modifiedMs ?? Infinity) - roundingMs > untilMs) continue;
-    // What was written after a mark is not older than the mark. One more chunk completes a line that spans it.
-    const tooNew = marks.find(({ modifiedMs }) => modifiedMs - roundingMs > untilMs);
-    if (tooNew) end = Math.min(end, tooNew.end + chunkBytes);
-    for await (const { from, bytes } of chunksBackward(logs.directory, { ...file, end })) {
-      while ((marks.at(-2)?.end ?? -1) >= from + bytes.length) marks.pop();
-      timeMs = Math.floor(Math.min(timeMs, marks.at(-1)?.modifiedMs ?? 0));
-      yield formatLogCursor({ timeMs, streamId, fileIndex: file.index, offset: from + bytes.length });
-      const sinceMs = oldestWantedMs(search);
-      if (timeMs < sinceMs) return;
+    const lineTimes = new LineTimes(logs, stream, file);
+    const tooNew = await lineTimes.offsetAfter(untilUs);
+    if (tooNew <= file.start) continue;
+    // One more chunk completes a line that began in time.
+    const end = Math.min(
+      file.end,
+      tooNew + backwardChunkBytes,
+      file.index === resume?.fileIndex ? resume.offset : Infinity,
+    );
+    for await (const chunk of chunksBackward(logs.directory, { ...file, end })) {
+      const { from, bytes } = chunk;
+      timeUs = Math.min(timeUs, await lineTimes.latestUsBefore(from + bytes.length));
+      yield formatLogCursor({ timeUs, streamId, fileIndex: file.index, offset: from + bytes.length });
+      const sinceUs = oldestWantedMs(search) * 1_000;
+      if (timeUs < sinceUs) return;
       if (!bytes.toString().toLowerCase().includes(wanted)) continue;
+      const times = await lineTimes.of(chunk);
       const lines: LogSearchLine[] = [];
-      for (const { start, Text } of linesBackward(bytes)) {
-        while ((marks.at(-2)?.end ?? -1) > from + start) marks.pop();
-        // The line's own timestamp counts only if it fits the time in which the line was written.
-        const ownMs = timestampInLogLine(Text) ?? 0;
-        const earliestMs = marks.at(-2)?.modifiedMs ?? openedMs;
-        // It is raised to the previous mark, so that new output never changes the times of lines before that mark.
-        const fittedMs = ownMs >= earliestMs - roundingMs ? Math.max(ownMs, earliestMs) : Infinity;
-        timeMs = Math.floor(Math.min(timeMs, marks.at(-1)?.modifiedMs ?? 0, fittedMs));
-        if (timeMs < sinceMs || lines.length > query.Limit) break;
-        if (timeMs > untilMs || !Text.toLowerCase().includes(wanted)) continue;
-        const Cursor = formatLogCursor({ timeMs, streamId, fileIndex: file.index, offset: from + start });
+      for (const { start, end } of linesBackward(bytes)) {
+        timeUs = Math.min(timeUs, logTimeAt(times, from + start) ?? 0);
+        if (timeUs < sinceUs || lines.length > query.Limit) break;
+        const Text = bytes.toString('utf8', start, end).replace(/\r$/, '');
+        if (timeUs > untilUs || !Text.toLowerCase().includes(wanted)) continue;
+        const Cursor = formatLogCursor({ timeUs, streamId, fileIndex: file.index, offset: from + start });
         if (!before || Cursor < query.Cursor)
-          lines.push({ ...of, Time: new Date(timeMs).toISOString(), Text, Cursor });
+          lines.push({ ...of, Time: new Date(timeUs / 1_000).toISOString(), Text, Cursor });
       }
       const oldest = lines.at(-1);
       if (!oldest) continue;
       found.add(lines.reverse());
       if (!found.lines.includes(oldest)) return;
     }
-  }
-}
-
-/** Yields a file from its end, in chunks that begin at the start of a line if they contain one. */
-async function* chunksBackward(
-  directory: LogDirectory,
-  file: StreamFile,
-): AsyncGenerator<{ readonly from: number; readonly bytes: Buffer }> {
-  for (let to = file.end; to > file.start; ) {
-    const from = Math.max(file.start, to - chunkBytes);
-    const bytes = await readLogRange(directory, file, [from, to]);
-    if (bytes.length === 0) return;
-    const skipped = from === file.start ? 0 : bytes.subarray(0, -1).indexOf(newline) + 1;
-    to = from + skipped;
-    yield { from: to, bytes: bytes.subarray(skipped) };
-  }
-}
-
-function* linesBackward(bytes: Buffer): Generator<{ readonly start: number; readonly Text: string }> {
-  for (let end = bytes.length - (bytes.at(-1) === newline ? 1 : 0); end >= 0; ) {
-    const start = end === 0 ? 0 : bytes.lastIndexOf(newline, end - 1) + 1;
-    yield { start, Text: bytes.toString('utf8', start, end).replace(/\r$/, '') };
-    end = start - 1;
   }
 }

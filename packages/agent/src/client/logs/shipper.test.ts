@@ -17,10 +17,12 @@ import {
   OutboundError,
   systemClock,
 } from '#base';
+import { encodeLogTimes, logTimesPath } from '#supervisor';
 import { advanceUntil, VirtualClock } from '#testing';
 import { LogShipper } from './shipper.ts';
 import { encodeSyslog, type ShippedLines } from './sink-formats.ts';
 import { openLogSink, type SinkRefusal } from './sinks.ts';
+import { currentLogsOf } from './stream-files.ts';
 
 const labels = {
   namespace: 'shop',
@@ -29,9 +31,11 @@ const labels = {
   task: 't',
   alloc: '12345678-9',
   node: 'n',
-  stream: 'stderr',
 };
-const batch: ShippedLines = { labels, timeUs: 1_000_000, lines: ['é <0>1 forged'] };
+const batch: ShippedLines = {
+  labels,
+  lines: [{ stream: 'stderr', timeUs: 1_000_042, text: 'é <0>1 forged' }],
+};
 
 async function eventually(holds: () => boolean): Promise<void> {
   const signal = AbortSignal.timeout(60_000);
@@ -42,13 +46,16 @@ function setUp(t: TestContext, overrides: Partial<ConstructorParameters<typeof L
   const root = mkdtempSync(join(tmpdir(), 'serai-ship-'));
   const runners = ['shop', 'blog'].map((Namespace) => {
     mkdirSync(join(root, Namespace, 'alloc/logs'), { recursive: true });
-    const dir = { path: join(root, Namespace) };
+    const dir = { path: join(root, Namespace), taskPaths: () => ({ stateDir: join(root, Namespace) }) };
     return {
       id: Namespace,
       alloc: make(Allocation, { Namespace }),
       isOver: false,
       dir,
-      tasks: new Map([['app', 0]]),
+      tasks: new Map([
+        ['app', 0],
+        ['side', 0],
+      ]),
     };
   });
   const receiver = {
@@ -67,10 +74,10 @@ function setUp(t: TestContext, overrides: Partial<ConstructorParameters<typeof L
   const clock: Clock = Object.create(systemClock, {
     sleep: { value: (_: number, signal?: AbortSignal) => systemClock.sleep(5, signal) },
   });
-  const send = async ({ lines, timeUs }: ShippedLines): Promise<undefined> => {
+  const send = async ({ lines }: ShippedLines): Promise<undefined> => {
     if (!receiver.isUp) throw new Error('down');
-    receiver.lines.push(...lines);
-    receiver.timesUs.push(...lines.map((_, at) => timeUs + at));
+    receiver.lines.push(...lines.map(({ text }) => text));
+    receiver.timesUs.push(...lines.map(({ timeUs }) => timeUs));
   };
   let stop = async (): Promise<void> => {};
   const restart = async (): Promise<LogShipper> => {
@@ -85,6 +92,7 @@ function setUp(t: TestContext, overrides: Partial<ConstructorParameters<typeof L
         conditions: new Conditions(clock),
         node: () => ({ Name: 'n' }),
         runners: () => runners,
+        logsOf: (runner) => currentLogsOf(runner, ''),
         ...overrides,
       },
     );
@@ -135,7 +143,7 @@ test('output that is rotated away or collected while the receiver is down counts
 });
 
 test('names and output cannot break out of a syslog message', () => {
-  const message = String.raw`<11>1 1970-01-01T00:00:01.000Z n shop.a___b__ 12345678 stderr [serai@32473 namespace="shop" job="a\"\] b/ " group="g" task="t" alloc="12345678-9" node="n" stream="stderr"] é <0>1 forged`;
+  const message = String.raw`<11>1 1970-01-01T00:00:01.000042Z n shop.a___b__ 12345678 stderr [serai@32473 namespace="shop" job="a\"\] b/ " group="g" task="t" alloc="12345678-9" node="n" stream="stderr"] é <0>1 forged`;
   assert.equal(encodeSyslog(batch), `${message.length + 1} ${message}`);
 });
 
@@ -219,7 +227,7 @@ test('a batch is aborted and sent again if the log sink exceeds the timeout', as
   const clock = new VirtualClock();
   const attempts: { lines: readonly string[]; signal: AbortSignal }[] = [];
   const send = async ({ lines }: ShippedLines, signal: AbortSignal): Promise<undefined> => {
-    attempts.push({ lines, signal });
+    attempts.push({ lines: lines.map(({ text }) => text), signal });
     await once(signal, 'abort');
     throw new Error('aborted');
   };
@@ -261,10 +269,10 @@ test('a file that was rotated a line before its limit, and shipped whole, is no 
   assert.deepEqual(conditions.list, []);
 });
 
-test('a stream with a backlog ships several batches in a row, but does not starve the others', async (t) => {
+test('a task with a backlog ships several batches in a row, but does not starve the others', async (t) => {
   const { receiver, restart, file } = setUp(t);
   appendFileSync(file(0), `${'x'.repeat(64 * 1024 - 1)}\n`.repeat(20));
-  appendFileSync(file(0).replace('stdout', 'stderr'), 'quiet\n');
+  appendFileSync(file(0).replace('app.', 'side.'), 'quiet\n');
   utimesSync(file(0), Date.now() / 1_000 - 1, Date.now() / 1_000 - 1);
   await restart();
   await eventually(() => receiver.lines.length === 21);
@@ -273,11 +281,35 @@ test('a stream with a backlog ships several batches in a row, but does not starv
 
 test("after an outage, an allocation's old lines are shipped before its new ones", async (t) => {
   const { receiver, restart, file } = setUp(t);
-  const stderr = file(0).replace('stdout', 'stderr');
+  const stderr = file(0).replace('app.stdout', 'side.stderr');
   appendFileSync(file(0), 'new\n');
   appendFileSync(stderr, 'old\n'.repeat(2_500));
   utimesSync(stderr, Date.now() / 1_000 - 7_200, Date.now() / 1_000 - 7_200);
   await restart();
   await eventually(() => receiver.lines.length === 2_501);
   assert.equal(receiver.lines.indexOf('new'), 2_500);
+});
+
+test("a task's stdout and stderr are shipped in the order and with the times of their writing", async (t) => {
+  const { runners, receiver, restart, file } = setUp(t);
+  const written = Array.from({ length: 3_000 }, (_, at) => ({
+    type: at % 700 === 5 ? 'stderr' : 'stdout',
+    text: String(at).padStart(99, '0'),
+    timeUs: 1e15 + at * 50,
+  }));
+  for (const [type, lines = []] of Object.entries(Object.groupBy(written, (line) => line.type))) {
+    appendFileSync(file(0).replace('stdout', type), lines.map(({ text }) => `${text}\n`).join(''));
+    const times = lines.map(({ timeUs }, at) => ({ timeUs, offset: at * 100 }));
+    appendFileSync(logTimesPath(runners[0]?.dir.path ?? '', type, 0), encodeLogTimes(times));
+  }
+  await restart();
+  await eventually(() => receiver.lines.length === written.length);
+  assert.deepEqual(
+    receiver.lines,
+    written.map(({ text }) => text),
+  );
+  assert.deepEqual(
+    receiver.timesUs,
+    written.map(({ timeUs }) => timeUs),
+  );
 });

@@ -14,14 +14,16 @@ import {
   outboundRetryMs,
   writeFileAtomic,
 } from '#base';
+import { LineTimes } from './line-times.ts';
+import { nextShippedLines, type ShippingCursor, type UnshippedChunk } from './shipped-batch.ts';
 import type { ShippedLines } from './sink-formats.ts';
 import { SinkHealth } from './sink-health.ts';
 import type { LogSink } from './sinks.ts';
 import {
+  type AllocLogs,
   type LoggedAlloc,
   type LogStream,
   listLogStreams,
-  logDirectoryOf,
   readLogRange,
   type StreamFile,
 } from './stream-files.ts';
@@ -30,12 +32,10 @@ import {
 const pollMs = 1_000;
 /** Maximum number of bytes of one log stream in one batch for a log sink. Longer lines are split. */
 const maxShippedChunkBytes = 64 * 1024;
-/** Maximum number of lines in one batch for a log sink. */
-const maxShippedLines = 1_000;
-/** Number of batches that a log stream with a backlog ships before the next stream's turn. */
+/** Number of batches that a task with a backlog ships before the next task's turn. */
 const batchesPerTurn = 8;
 /**
- * Milliseconds by which a log stream may be ahead of its allocation's unshipped lines. Loki treats an allocation as one
+ * Milliseconds by which a task may be ahead of its allocation's unshipped lines. Loki treats an allocation as one
  * stream, and rejects lines that are an hour behind its newest.
  */
 const streamLeadMs = 30 * 60_000;
@@ -45,16 +45,7 @@ const logSinkTimeoutMs = 30_000;
 const logFlushTimeoutMs = 3_000;
 /** Milliseconds after which text without a newline is shipped as a line. */
 const partialLineMs = 5_000;
-/** Milliseconds by which a stream's line times may be ahead of the clock. Beyond that, the clock was set back. */
-const aheadMs = 60_000;
 
-/** The next byte of a log stream to ship. */
-interface Cursor {
-  readonly index: number;
-  readonly offset: number;
-  /** The earliest time that the next line may have, in Unix microseconds. */
-  readonly timeUs: number;
-}
 const storedCursors = list(struct('LogCursor', { key: str, index: int, offset: int, timeUs: int }));
 
 interface ShipperOptions {
@@ -74,6 +65,19 @@ interface ShipperDependencies {
   readonly conditions: Conditions;
   readonly node: () => { readonly Name: string };
   readonly runners: () => readonly LoggedAlloc[];
+  readonly logsOf: (runner: LoggedAlloc) => Promise<AllocLogs>;
+}
+
+/** What a round knows about the allocation whose tasks have their turn. */
+interface Turn {
+  readonly runner: LoggedAlloc;
+  readonly logs: AllocLogs;
+  /** As of before the listing of `logs`. */
+  readonly isOver: boolean;
+  readonly isMuted: boolean | undefined;
+  readonly signal: AbortSignal;
+  /** Reports output that can't be read. */
+  readonly skip: (error: unknown) => undefined;
 }
 
 const keyOf = ({ id }: LoggedAlloc, { type, task }: LogStream): string => `${id} ${type} ${task}`;
@@ -82,7 +86,7 @@ const keyOf = ({ id }: LoggedAlloc, { type, task }: LogStream): string => `${id}
 export class LogShipper {
   readonly #options: ShipperOptions;
   readonly #deps: ShipperDependencies;
-  readonly #cursors = new Map<string, Cursor>();
+  readonly #cursors = new Map<string, ShippingCursor>();
   /** Finished allocations with nothing left to ship. */
   readonly #done = new WeakSet<LoggedAlloc>();
   readonly #health: SinkHealth;
@@ -146,7 +150,7 @@ export class LogShipper {
     );
   }
 
-  /** Gives each stream one turn, so that a noisy task can't starve others. Returns whether more is waiting. */
+  /** Gives each task one turn, so that a noisy one can't starve others. Returns whether more is waiting. */
   async #round(signal: AbortSignal): Promise<boolean> {
     let hasMore = false;
     const isMuted = await this.#deps.isMuted?.();
@@ -158,25 +162,41 @@ export class LogShipper {
         this.#deps.log.debug('could not read logs to ship', { alloc_id: runner.id, error });
         this.#deps.metrics.incr('nomad.client.logs.sink_errors', 1, { sink: this.#options.name });
       };
-      const streams = await listLogStreams(runner).catch(skip);
-      const dueMs = (stream: LogStream): number => this.#nextFile(runner, stream)?.modifiedMs ?? Infinity;
+      const logs = await this.#deps.logsOf(runner).catch(skip);
+      if (!logs) continue;
+      const dueMs = (streams: readonly LogStream[]): number =>
+        Math.min(...streams.map((stream) => this.#nextFile(runner, stream)?.modifiedMs ?? Infinity));
+      const tasks = [...Map.groupBy(logs.streams, ({ task }) => task).values()];
       let horizonMs = Infinity;
-      for (const stream of streams?.toSorted((a, b) => dueMs(a) - dueMs(b)) ?? []) {
-        if (dueMs(stream) > horizonMs) break;
-        for (let batch = 0; batch < batchesPerTurn; batch++) {
-          const next = await this.#read(runner, stream, isOver).catch(skip);
-          if (!next || this.#done.has(runner)) break;
-          if (next.batch.lines.length > 0 && !isMuted) await this.#send(next.batch, signal);
-          this.#move(runner, stream, next.cursor);
-          hasMore ||= this.#unsentBytes(runner, stream) > 0;
-          horizonMs = Math.min(horizonMs, dueMs(stream) + streamLeadMs);
-          if (!next.hasBacklog) break;
+      for (const streams of tasks.toSorted((a, b) => dueMs(a) - dueMs(b))) {
+        if (dueMs(streams) > horizonMs) break;
+        const turn = { runner, logs, isOver, isMuted, signal, skip };
+        for (let batch = 0; batch < batchesPerTurn && (await this.#shipBatch(streams, turn)); batch++) {
+          horizonMs = Math.min(horizonMs, dueMs(streams) + streamLeadMs);
+          hasMore ||= streams.some((stream) => this.#unsentBytes(runner, stream) > 0);
         }
       }
-      if (isOver && streams?.every((stream) => this.#unsentBytes(runner, stream) === 0))
+      if (isOver && logs.streams.every((stream) => this.#unsentBytes(runner, stream) === 0))
         this.#done.add(runner);
     }
     return hasMore;
+  }
+
+  /** Sends the next lines of one task's streams. Returns whether there were any. */
+  async #shipBatch(streams: readonly LogStream[], turn: Turn): Promise<boolean> {
+    const { runner } = turn;
+    const chunks = await Promise.all(streams.map((stream) => this.#read(stream, turn).catch(turn.skip)));
+    const lines = nextShippedLines(chunks.filter((chunk) => chunk !== undefined));
+    if (lines.length === 0 || this.#done.has(runner)) return false;
+    const { Namespace: namespace, JobID: job, TaskGroup: group } = runner.alloc;
+    const node = this.#deps.node().Name;
+    const labels = { namespace, job, group, task: streams[0]?.task ?? '', alloc: runner.id, node };
+    if (!turn.isMuted) await this.#send({ labels, lines }, turn.signal);
+    for (const stream of streams) {
+      const last = lines.findLast((line) => line.stream === stream.type);
+      if (last) this.#move(runner, stream, last.after);
+    }
+    return true;
   }
 
   /** Returns the file that has a stream's next unshipped byte. */
@@ -185,14 +205,8 @@ export class LogShipper {
     return stream.files.find((each) => each.index > index || (each.index === index && each.end > offset));
   }
 
-  /** Reads the next lines of a stream, if there are any. With `hasBacklog`, their file has another full batch. */
-  async #read(
-    runner: LoggedAlloc,
-    stream: LogStream,
-    isOver: boolean,
-  ): Promise<
-    { readonly batch: ShippedLines; readonly cursor: Cursor; readonly hasBacklog: boolean } | undefined
-  > {
+  /** Reads the next output of a stream, if there is any. */
+  async #read(stream: LogStream, { runner, logs, isOver }: Turn): Promise<UnshippedChunk | undefined> {
     const known = this.#cursors.get(keyOf(runner, stream));
     const { index, offset, timeUs: nextUs } = known ?? { index: 0, offset: 0, timeUs: 0 };
     const lostBytes = this.#rotatedBytes(runner, stream);
@@ -204,21 +218,18 @@ export class LogShipper {
     if (known && lostBytes > maxShippedChunkBytes) this.#health.missed();
     if (file.index !== index) this.#move(runner, stream, { index: file.index, offset: 0, timeUs: nextUs });
     const to = Math.min(file.end, from + maxShippedChunkBytes);
-    const bytes = await readLogRange(logDirectoryOf(runner), file, [from, to]);
-    const nowMs = this.#deps.clock.nowMs();
-    const isFinal = isOver || file !== stream.files.at(-1) || nowMs - file.modifiedMs > partialLineMs;
-    const { lines, length } = firstLines(bytes, isFinal || bytes.length === maxShippedChunkBytes);
-    if (length === 0) return undefined;
-    const { Namespace: namespace, JobID: job, TaskGroup: group } = runner.alloc;
-    const node = this.#deps.node().Name;
-    const labels = { namespace, job, group, task: stream.task, alloc: runner.id, node, stream: stream.type };
-    const writtenUs = Math.floor(Math.max(1, Math.min(nowMs, file.modifiedMs))) * 1_000;
-    const timeUs = nextUs > (nowMs + aheadMs) * 1_000 ? writtenUs : Math.max(writtenUs, nextUs);
-    const cursor = { index: file.index, offset: from + length, timeUs: timeUs + lines.length };
+    const bytes = await readLogRange(logs.directory, file, [from, to]);
+    if (bytes.length === 0) return undefined;
+    const isRotated = file !== stream.files.at(-1);
+    const isFinal = isOver || isRotated || this.#deps.clock.nowMs() - file.modifiedMs > partialLineMs;
     return {
-      batch: { labels, timeUs, lines },
-      cursor,
-      hasBacklog: file.end - cursor.offset >= maxShippedChunkBytes,
+      stream: stream.type,
+      cursor: { index: file.index, offset: from, timeUs: nextUs },
+      from,
+      bytes,
+      times: await new LineTimes(logs, stream, file).of({ from, bytes }),
+      takesPartial: isFinal || bytes.length === maxShippedChunkBytes,
+      hasMore: isRotated || to < file.end,
     };
   }
 
@@ -274,7 +285,7 @@ export class LogShipper {
     if (bytes > 0) this.#deps.metrics.incr('nomad.client.logs.dropped_bytes', bytes, labels);
   }
 
-  #move(runner: LoggedAlloc, stream: LogStream, cursor: Cursor): void {
+  #move(runner: LoggedAlloc, stream: LogStream, cursor: ShippingCursor): void {
     this.#cursors.set(keyOf(runner, stream), cursor);
     this.#isSaved = false;
   }
@@ -300,24 +311,4 @@ export class LogShipper {
       (error: unknown) => this.#deps.log.debug('could not store what was shipped', { error }),
     );
   }
-}
-
-/** Splits off the complete lines that fit in a batch. With `takesPartial`, text without any newline is a line too. */
-function firstLines(
-  bytes: Buffer,
-  takesPartial: boolean,
-): { readonly lines: string[]; readonly length: number } {
-  const lines: string[] = [];
-  let length = 0;
-  for (
-    let end = bytes.indexOf(0x0a);
-    end >= 0 && lines.length < maxShippedLines;
-    end = bytes.indexOf(0x0a, length)
-  ) {
-    lines.push(bytes.toString('utf8', length, end).replace(/\r$/, ''));
-    length = end + 1;
-  }
-  return length === 0 && takesPartial
-    ? { lines: [bytes.toString()], length: bytes.length }
-    : { lines, length };
 }

@@ -1,14 +1,19 @@
 // SPDX-License-Identifier: MPL-2.0
 // Encodes task log lines for syslog (RFC 5424) and as OTLP's JSON. Pure.
 
-/** Consecutive lines of one task's log stream, ready to be shipped. */
-export interface ShippedLines {
-  readonly labels: Readonly<
-    Record<'namespace' | 'job' | 'group' | 'task' | 'alloc' | 'node' | 'stream', string>
-  >;
-  /** The time of the first line in Unix microseconds. Each further line is one later: Loki merges equal lines of one time. */
+/** One line of a task's output, ready to be shipped. */
+export interface ShippedLine {
+  /** `stdout` or `stderr`. */
+  readonly stream: string;
+  /** Unix microseconds. It rises with each line of a stream, since Loki merges equal lines of one time. */
   readonly timeUs: number;
-  readonly lines: readonly string[];
+  readonly text: string;
+}
+
+/** Consecutive lines of one task, in the order in which it wrote them. */
+export interface ShippedLines {
+  readonly labels: Readonly<Record<'namespace' | 'job' | 'group' | 'task' | 'alloc' | 'node', string>>;
+  readonly lines: readonly ShippedLine[];
 }
 
 /** Syslog priorities: facility `user`, with severity `info` for stdout and `err` for stderr. */
@@ -19,15 +24,24 @@ const headerField = (text: string, length: number): string =>
 const parameterValue = (text: string): string => text.replace(/["\\\]]/g, '\\$&').replace(/\p{Cc}/gu, ' ');
 
 /** Encodes log lines as syslog messages. Each is prefixed with its length (RFC 6587), so no text can start another. */
-export function encodeSyslog({ labels, timeUs, lines }: ShippedLines): string {
-  const priority = labels.stream === 'stderr' ? priorities.stderr : priorities.stdout;
-  const data = Object.entries(labels).map(([name, value]) => `${name}="${parameterValue(value)}"`);
+export function encodeSyslog({ labels, lines }: ShippedLines): string {
+  const data = Object.entries(labels)
+    .map(([name, value]) => `${name}="${parameterValue(value)}"`)
+    .join(' ');
   // Receivers use the name in file paths. Its prefix keeps a job from posing as a system service.
   const app = headerField(`${labels.namespace}.${labels.job}`.replace(/[^\w.-]/g, '_'), 48);
-  const origin = `${headerField(labels.node, 255)} ${app} ${labels.alloc.slice(0, 8)} ${labels.stream}`;
-  const head = `<${priority}>1 ${new Date(timeUs / 1_000).toISOString()} ${origin} [serai@32473 ${data.join(' ')}] `;
-  return lines.map((line) => `${Buffer.byteLength(head + line)} ${head}${line}`).join('');
+  const origin = `${headerField(labels.node, 255)} ${app} ${labels.alloc.slice(0, 8)}`;
+  return lines
+    .map(({ stream, timeUs, text }) => {
+      const priority = stream === 'stderr' ? priorities.stderr : priorities.stdout;
+      const message = `<${priority}>1 ${syslogTime(timeUs)} ${origin} ${stream} [serai@32473 ${data} stream="${stream}"] ${text}`;
+      return `${Buffer.byteLength(message)} ${message}`;
+    })
+    .join('');
 }
+
+const syslogTime = (timeUs: number): string =>
+  `${new Date(timeUs / 1_000).toISOString().slice(0, -1)}${String(timeUs % 1_000).padStart(3, '0')}Z`;
 
 const attributesOf = (values: Readonly<Record<string, string>>): object[] =>
   Object.entries(values).map(([key, stringValue]) => ({ key, value: { stringValue } }));
@@ -42,16 +56,12 @@ export const otlpResourceOf = ({ labels }: ShippedLines): Record<string, string>
   'serai.task': labels.task,
 });
 
-/** Returns the time of one line of a batch in Unix nanoseconds. */
-export const otlpTimeNs = ({ timeUs }: ShippedLines, at: number): bigint => BigInt(timeUs + at) * 1_000n;
-
 /** Encodes log lines as the JSON body of an OTLP/HTTP export request. */
 export function encodeOtlpJson(batch: ShippedLines): string {
-  const attributes = attributesOf({ 'log.iostream': batch.labels.stream });
-  const logRecords = batch.lines.map((stringValue, at) => ({
-    timeUnixNano: String(otlpTimeNs(batch, at)),
-    attributes,
-    body: { stringValue },
+  const logRecords = batch.lines.map(({ stream, timeUs, text }) => ({
+    timeUnixNano: `${timeUs}000`,
+    attributes: attributesOf({ 'log.iostream': stream }),
+    body: { stringValue: text },
   }));
   const resource = { attributes: attributesOf(otlpResourceOf(batch)) };
   return JSON.stringify({ resourceLogs: [{ resource, scopeLogs: [{ logRecords }] }] });

@@ -10,8 +10,11 @@ import { Secret, systemClock } from '#base';
 import type { ShippedLines } from './sink-formats.ts';
 import { openLogSink } from './sinks.ts';
 
-const labels = { namespace: 's', job: 'j', group: 'g', task: 't', alloc: 'a', node: 'n', stream: 'stderr' };
-const batch: ShippedLines = { labels, timeUs: 1, lines: ['card 4111', 'card 4111'] };
+const labels = { namespace: 's', job: 'j', group: 'g', task: 't', alloc: 'a', node: 'n' };
+const batch: ShippedLines = {
+  labels,
+  lines: [1, 2].map((timeUs) => ({ stream: 'stderr', timeUs, text: 'card 4111' })),
+};
 
 /** A length-delimited protobuf field of under 16 KiB, written without the library. */
 function field(number: number, ...parts: readonly (string | Buffer)[]): Buffer {

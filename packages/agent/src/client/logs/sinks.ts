@@ -170,7 +170,11 @@ function otlpSink(
     close: () => client.close(),
     async send(batch, signal) {
       // A receiver may quote what it rejects, and the reason is shown outside the task's namespace.
-      const withoutLines = (text: string): string => cleanPeerText(text, batch.lines);
+      const withoutLines = (text: string): string =>
+        cleanPeerText(
+          text,
+          batch.lines.map((line) => line.text),
+        );
       try {
         const result = partialSuccessOf(await postInEither(batch, signal));
         // OTLP retries no successful status, and the receiver may have stored the lines.

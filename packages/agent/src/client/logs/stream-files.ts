@@ -3,17 +3,20 @@
 
 import type { Allocation } from '@serai/api';
 import { AppError, SafeDir } from '#base';
+import { logTimesPath } from '#supervisor';
 import { logFilesOf } from '../files/log-files.ts';
 
 /** Maximum number of rotated files of one log that are searched, retained and shipped. Older ones are skipped. */
 const maxFilesPerLog = 200;
+/** Number of bytes that are read at a time from the end of a log. Longer lines are split. */
+export const backwardChunkBytes = 64 * 1024;
 
 /** The parts of an allocation runner that log retention, search and shipping use. */
 export interface LoggedAlloc {
   readonly id: string;
   readonly alloc: Allocation;
   readonly isOver: boolean;
-  readonly dir: { readonly path: string };
+  readonly dir: { readonly path: string; taskPaths(task: string): { readonly stateDir: string } };
   readonly tasks: ReadonlyMap<string, unknown>;
 }
 
@@ -39,11 +42,33 @@ export interface LogDirectory {
   readonly path: string;
 }
 
-/** Returns the log directory of an allocation that is still on this node. */
-export const logDirectoryOf = ({ dir }: LoggedAlloc): LogDirectory => ({
-  root: dir.path,
-  path: 'alloc/logs',
-});
+/** The logs of one allocation with all that reading them by time needs, whether it is on the node or was garbage collected. */
+export interface AllocLogs {
+  readonly directory: LogDirectory;
+  readonly group: string;
+  readonly createIndex: number;
+  readonly createdMs: number;
+  readonly timeIndex: string;
+  readonly streams: readonly LogStream[];
+  /** Returns the path of a log file's time records. */
+  readonly timesPath: (stream: LogStream, file: StreamFile) => string;
+}
+
+const logDirectoryOf = ({ dir }: LoggedAlloc): LogDirectory => ({ root: dir.path, path: 'alloc/logs' });
+
+/** Describes the logs of an allocation that is still on this node. */
+export async function currentLogsOf(runner: LoggedAlloc, timeIndex: string): Promise<AllocLogs> {
+  const { TaskGroup: group, CreateIndex: createIndex, CreateTime } = runner.alloc;
+  return {
+    directory: logDirectoryOf(runner),
+    group,
+    createIndex,
+    createdMs: Math.floor(Number(CreateTime) / 1e6),
+    timeIndex,
+    streams: await listLogStreams(runner),
+    timesPath: ({ task, type }, { index }) => logTimesPath(runner.dir.taskPaths(task).stateDir, type, index),
+  };
+}
 
 /** Lists the log streams of an allocation's tasks that have files. */
 export async function listLogStreams(runner: LoggedAlloc): Promise<LogStream[]> {
@@ -83,5 +108,20 @@ export async function readLogRange(
   } catch (error) {
     if (AppError.from(error).code === 'not-found') return Buffer.alloc(0);
     throw error;
+  }
+}
+
+/** Yields a log file from its end, in chunks that begin at the start of a line if they contain one. */
+export async function* chunksBackward(
+  directory: LogDirectory,
+  file: StreamFile,
+): AsyncGenerator<{ readonly from: number; readonly bytes: Buffer }> {
+  for (let to = file.end; to > file.start; ) {
+    const from = Math.max(file.start, to - backwardChunkBytes);
+    const bytes = await readLogRange(directory, file, [from, to]);
+    if (bytes.length === 0) return;
+    const skipped = from === file.start ? 0 : bytes.subarray(0, -1).indexOf(0x0a) + 1;
+    to = from + skipped;
+    yield { from: to, bytes: bytes.subarray(skipped) };
   }
 }

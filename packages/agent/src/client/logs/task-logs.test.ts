@@ -7,6 +7,7 @@ import {
   mkdirSync,
   mkdtempSync,
   rmSync,
+  statSync,
   symlinkSync,
   utimesSync,
   writeFileSync,
@@ -17,12 +18,14 @@ import { type TestContext, test } from 'node:test';
 import { Allocation, ClientLogs_Search, make, type RequestOf } from '@serai/api';
 import { type Clock, Conditions, nullLogger, nullMetrics, systemClock } from '#base';
 import { NewestLogLines } from '#model';
+import { encodeLogTimes, logTimesPath } from '#supervisor';
 import { mockJob } from '#testing';
 import type { HostReader } from '../host/host-reader.ts';
 import { planLogRemoval } from './retention-plan.ts';
 import { type LoggedAlloc, listLogStreams } from './stream-files.ts';
 import { TaskLogs } from './task-logs.ts';
 import { extendTimeIndex } from './time-index.ts';
+import { findLogStart, type LogRange } from './timed-log.ts';
 
 const limits = { maxAgeMs: 3_600_000, maxSizeBytes: 4e6, maxNamespaceSizeBytes: 1e6 };
 const startMs = Math.floor(Date.now() / 1000) * 1000 - 600_000;
@@ -54,7 +57,13 @@ function setUp(t: TestContext, usage: HostReader['usage'] = async () => undefine
       CreateTime: startMs * 1e6,
       ...fields,
     });
-    const runner = { id, alloc, isOver: false, dir: { path }, tasks: new Map([['app', 0]]) };
+    const runner = {
+      id,
+      alloc,
+      isOver: false,
+      dir: { path, taskPaths: () => ({ stateDir: path }) },
+      tasks: new Map([['app', 0]]),
+    };
     runners.add(runner);
     return {
       path: `${path}/alloc/logs`,
@@ -62,6 +71,27 @@ function setUp(t: TestContext, usage: HostReader['usage'] = async () => undefine
         appendFileSync(`${path}/alloc/logs/${name}`, text);
         utimesSync(`${path}/alloc/logs/${name}`, 0, startMs / 1000 + second);
         await extendTimeIndex(join(stateDir, 'task-logs/times', id), await listLogStreams(runner), 0);
+      },
+      /** Appends a line as a writer that records times does. */
+      record: (text: string, timeUs: number, type = 'stdout', index = 0) => {
+        const file = `${path}/alloc/logs/app.${type}.${index}`;
+        const offset = statSync(file, { throwIfNoEntry: false })?.size ?? 0;
+        appendFileSync(
+          logTimesPath(path, type, index),
+          encodeLogTimes([{ offset, timeUs: startMs * 1_000 + timeUs }]),
+        );
+        appendFileSync(file, `${text}\n`);
+      },
+      start: async (range: Partial<LogRange>) => {
+        const all = {
+          task: 'app',
+          type: 'stdout',
+          bytes: 2 ** 40,
+          lines: Infinity,
+          sinceUs: 0,
+          untilUs: Infinity,
+        };
+        return await findLogStart(await logs.current(runner), { ...all, ...range }, t.signal);
       },
       collect: async () => {
         await logs.release(runner);
@@ -280,4 +310,37 @@ test('a continued search does not read the allocations again that started after 
     Cursor = Unfinished?.Cursor;
   }
   assert.equal(found.size, 8);
+});
+
+test('recorded times order both streams to the microsecond, across pages and after collection', async (t) => {
+  const node = setUp(t);
+  const alloc = node.add();
+  await alloc.write('before the upgrade\n', 0);
+  const written = numbered('2001-01-01T00:00:00Z misleading', 3_000);
+  for (const [at, text] of written.entries())
+    alloc.record(text, 1_000 + at * 400, at % 3 === 0 ? 'stderr' : 'stdout', at < 2_500 ? 0 : 1);
+  for (const step of [async () => {}, alloc.collect]) {
+    await step();
+    assert.deepEqual(await readPages([node], 700), ['before the upgrade', ...written]);
+    const period = { SinceMs: startMs + 801, UntilMs: startMs + 802 };
+    assert.deepEqual(await node.texts(period), written.slice(2_000, 2_005));
+  }
+});
+
+test('a log starts at the lines, time or bytes that the reader wants, and says if the bytes cut it', async (t) => {
+  const alloc = setUp(t).add();
+  for (const [at, type] of ['stdout', 'stdout', 'stderr', 'stdout', 'stderr'].entries())
+    alloc.record(`line${at}`, at * 10, type);
+  const at = (offset: number, isCut = false) => ({ index: 0, offset, isCut });
+  assert.deepEqual(await alloc.start({}), at(0));
+  assert.deepEqual([await alloc.start({ lines: 0 }), await alloc.start({ lines: 1 })], [at(18), at(18)]);
+  assert.deepEqual(await alloc.start({ lines: 3 }), at(12));
+  assert.deepEqual(await alloc.start({ lines: 3, type: 'stderr' }), at(0));
+  assert.deepEqual(await alloc.start({ lines: 2, untilUs: startMs * 1_000 + 20 }), at(6));
+  assert.deepEqual(await alloc.start({ sinceUs: startMs * 1_000 + 10 }), at(6));
+  assert.deepEqual(
+    [await alloc.start({ bytes: 12 }), await alloc.start({ bytes: 11 })],
+    [at(6, true), at(12, true)],
+  );
+  assert.deepEqual(await alloc.start({ bytes: 12, lines: 3 }), at(12));
 });

@@ -16,15 +16,15 @@ import {
 } from '#base';
 import { NewestLogLines } from '#model';
 import type { HostReader } from '../host/host-reader.ts';
-import { type AllocLogs, currentLogsOf, LogArchive, namesIn } from './archive.ts';
+import { LogArchive, namesIn } from './archive.ts';
 import type { LogRetentionOptions } from './retention-plan.ts';
 import { hasAdvanced, type LogScan, type LogSearch, runLogScans, scanOfAlloc } from './search.ts';
 import type { LogShipper } from './shipper.ts';
 import type { LogSinkOptions } from './sink-options.ts';
-import { type LoggedAlloc, listLogStreams } from './stream-files.ts';
+import { type AllocLogs, currentLogsOf, type LoggedAlloc, type LogStream } from './stream-files.ts';
 import { extendTimeIndex, readTimeIndex, unindexedLogStreams } from './time-index.ts';
 
-/** Interval in milliseconds at which growing logs are indexed, and so the precision of lines without a timestamp. */
+/** Interval in milliseconds at which growing logs are indexed, and so the precision of estimated times. */
 const indexIntervalMs = 10_000;
 /** Retention limits are applied after this many rounds of indexing. */
 const roundsPerPruning = 6;
@@ -53,6 +53,10 @@ interface TaskLogDependencies {
   readonly isTrial?: () => boolean | undefined;
   readonly runners: () => readonly LoggedAlloc[];
 }
+
+/** Returns the streams whose writer records no times. */
+const unrecordedStreams = ({ streams, timesPath }: AllocLogs): LogStream[] =>
+  streams.filter((stream) => stream.files.slice(-1).some((file) => !existsSync(timesPath(stream, file))));
 
 /** Indexes, retains, searches and ships the task logs of a node. */
 export class TaskLogs {
@@ -89,7 +93,7 @@ export class TaskLogs {
   async release(runner: LoggedAlloc): Promise<void> {
     await Promise.allSettled(this.#shippers.map((shipper) => shipper.release(runner)));
     try {
-      await this.#archive?.keep(runner, await this.#current(runner));
+      await this.#archive?.keep(runner, await this.current(runner));
     } catch (error) {
       this.#deps.metrics.incr('nomad.client.logs.removed', 1, {
         namespace: runner.alloc.Namespace,
@@ -146,7 +150,7 @@ export class TaskLogs {
           return logs && logs.createIndex >= NamespaceCreateIndex ? logs : undefined;
         }),
       ),
-    ];
+    ].filter(({ allocId }) => !search.query.Except?.some((prefix) => allocId.startsWith(prefix)));
   }
 
   async #startShipper(name: string, options: LogSinkOptions): Promise<void> {
@@ -159,6 +163,7 @@ export class TaskLogs {
       { name, path: this.#path('sinks', `${encodeURIComponent(name)}.json`), namespaces: options.namespaces },
       {
         ...this.#deps,
+        logsOf: (runner) => this.current(runner),
         isMuted: () => this.#isTrial(),
         log: this.#log,
         sink: openLogSink(options, this.#deps.clock),
@@ -179,16 +184,17 @@ export class TaskLogs {
     return isTrial;
   }
 
-  async #current(runner: LoggedAlloc): Promise<AllocLogs> {
+  /** Describes the logs of an allocation that is on this node. */
+  async current(runner: LoggedAlloc): Promise<AllocLogs> {
     return await currentLogsOf(runner, await readTimeIndex(this.#path('times', runner.id)));
   }
 
   /** Indexes the logs as a search sees them. Otherwise, new output would change their times before the next page. */
   async #indexed(runner: LoggedAlloc): Promise<AllocLogs> {
-    const logs = await this.#current(runner);
+    const logs = await this.current(runner);
     await extendTimeIndex(
       this.#path('times', runner.id),
-      unindexedLogStreams(logs.timeIndex, logs.streams),
+      unindexedLogStreams(logs.timeIndex, unrecordedStreams(logs)),
       0,
     ).catch((error: unknown) => this.#log.debug('could not index logs', { alloc_id: runner.id, error }));
     return logs;
@@ -200,8 +206,8 @@ export class TaskLogs {
       // File times come from a coarser clock.
       const startedMs = clock.nowMs() - 100;
       for (const runner of runners().filter(({ isOver }) => !isOver))
-        await listLogStreams(runner)
-          .then((streams) => extendTimeIndex(this.#path('times', runner.id), streams, sinceMs))
+        await currentLogsOf(runner, '')
+          .then((logs) => extendTimeIndex(this.#path('times', runner.id), unrecordedStreams(logs), sinceMs))
           .catch((error: unknown) => this.#log.debug('could not index logs', { alloc_id: runner.id, error }));
       sinceMs = startedMs;
       if (round % roundsPerPruning === 0)

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Log files hold only what tasks wrote. To search them by time, the client notes how long each growing file was at
+// Nomad's log writers and older supervisors record no times. For their files, the client notes how long each was at
 // which time, in one index file per allocation, with lines of `<Unix milliseconds> <size> <file name as JSON>`.
 
 import { appendFile, mkdir, readFile, stat } from 'node:fs/promises';

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 // Follows one task log on a node, and resumes it after an interruption, such as a restart of the node's agent.
 
-import { decode, logInterruptedPrefix, StreamFrame } from '@serai/api';
+import { logInterruptedPrefix, type TimedLogFrame } from '@serai/api';
 import { AppError, backoffMs, type Clock } from '#base';
+import type { LogPiece } from './source-lines.ts';
 
 /** Pauses between the attempts to resume a followed log, or the watch for a job's allocations. */
 export const followBackoff = { minMs: 1_000, maxMs: 10_000 } as const;
@@ -14,39 +15,48 @@ export const isLastingFailure = (error: unknown): boolean =>
   ['denied', 'unauthenticated', 'invalid'].includes(AppError.from(error).code);
 
 interface FollowedLog {
-  /** Opens the log this many bytes before its end, as JSON frames. */
-  readonly open: (bytes: number) => AsyncIterable<Uint8Array>;
-  readonly bytes: number;
-  /** Whether the allocation may still write output. */
+  /** Opens the log where the reader wants it, or else this many bytes before its end. */
+  readonly open: (bytes: number | undefined) => AsyncIterable<TimedLogFrame>;
+  /** Whether the log is followed, and its allocation may still write output. */
   readonly isLive: () => boolean;
-  /** Tells the reader about an interruption. */
-  readonly report: (text: string) => Promise<void>;
 }
 
-/** Yields each byte of a task's log once, until its allocation has ended. */
+const interruption = (reason: string): LogPiece => ({ kind: 'notice', text: logInterruptedPrefix + reason });
+
+/** Yields each byte of a task's log once, until the log is no longer live. */
 export async function* followLog(
-  { open, bytes, isLive, report }: FollowedLog,
+  { open, isLive }: FollowedLog,
   clock: Clock,
   signal: AbortSignal,
-): AsyncGenerator<Uint8Array> {
+): AsyncGenerator<LogPiece> {
   const position = new ReadPosition();
   for (let failures = 0; ; ) {
     // An allocation that has ended during an interruption gets one more attempt, for its last lines.
     const wasLive = isLive();
     try {
-      for await (const payload of open(position.rewind() ? resumeWindowBytes : bytes)) {
+      const isResumed = position.rewind();
+      for await (const frame of open(isResumed ? resumeWindowBytes : undefined)) {
         failures = 0;
-        const frame = decode(StreamFrame, JSON.parse(Buffer.from(payload).toString()));
-        const { data, isAfterGap } = position.advance(frame);
-        if (isAfterGap) await report(`${logInterruptedPrefix}lines are missing; search them with -since`);
-        if (data.length > 0) yield data;
+        if (frame.IsCut) {
+          if (!isResumed) yield { kind: 'cut' };
+          continue;
+        }
+        const data = Buffer.from(frame.Data ?? '', 'base64');
+        const { known, isAfterGap } = position.advance(frame, data.length);
+        if (isAfterGap) yield interruption('lines are missing; search them with -since');
+        if (data.length === 0) yield { kind: 'caught-up' };
+        else if (known < data.length) {
+          const times = (frame.Times ?? []).map((each, at) =>
+            at % 2 === 0 ? Math.max(0, each - known) : each,
+          );
+          yield { kind: 'output', data: data.subarray(known), times };
+        }
       }
       // An agent that stops may close its streams without an error.
       if (!isLive()) return;
     } catch (error) {
       if (signal.aborted || !wasLive || isLastingFailure(error)) throw error;
-      if (failures++ === 0)
-        await report(`${logInterruptedPrefix}${AppError.from(error).message}; reconnecting`);
+      if (failures++ === 0) yield interruption(`${AppError.from(error).message}; reconnecting`);
     }
     await clock.sleep(backoffMs(followBackoff, Math.max(0, failures - 1)), signal);
   }
@@ -64,26 +74,25 @@ class ReadPosition {
     return this.#end !== undefined;
   }
 
-  /** Returns the part of a frame that is new. Its `Offset` is that of its end. */
-  advance({ File = '', Offset = 0, Data }: StreamFrame): { data: Uint8Array; isAfterGap: boolean } {
-    const data = Buffer.from(Data ?? '', 'base64');
+  /** Returns how many of a frame's bytes were read before. Its `Offset` is that of its end. */
+  advance({ File = '', Offset = 0 }: TimedLogFrame, length: number): { known: number; isAfterGap: boolean } {
     const end = this.#end ?? { index: 0, offset: 0 };
     const index = Number(File.slice(File.lastIndexOf('.') + 1));
-    const from = Offset - data.length;
-    const isHeartbeat = data.length === 0;
+    const from = Offset - length;
+    const isHeartbeat = length === 0;
     if (isHeartbeat) {
       this.#end = end;
-      return { data, isAfterGap: false };
+      return { known: 0, isAfterGap: false };
     }
     const isKnown = index < end.index || (index === end.index && Offset <= end.offset);
     if (this.#resuming && isKnown) {
       this.#resuming = 'repeating';
-      return { data: data.subarray(0, 0), isAfterGap: false };
+      return { known: length, isAfterGap: false };
     }
     const overlaps = this.#resuming !== undefined && index === end.index && from <= end.offset;
     const isAfterGap = this.#resuming === 'opened' && !overlaps;
     this.#resuming = undefined;
     this.#end = { index, offset: Offset };
-    return { data: data.subarray(overlaps ? end.offset - from : 0), isAfterGap };
+    return { known: overlaps ? end.offset - from : 0, isAfterGap };
   }
 }

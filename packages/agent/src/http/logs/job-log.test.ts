@@ -4,37 +4,76 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { JobLogLine } from '@serai/api';
 import { systemClock, timestampInLogLine } from '#base';
-import { JobLog, LineSplitter, maxBufferedLogChars, maxLineLength } from './job-log.ts';
+import { VirtualClock } from '#testing';
+import { JobLog, maxBufferedLogChars } from './job-log.ts';
+import { LineSplitter, maxLineLength } from './line-splitter.ts';
+import type { LogPiece } from './source-lines.ts';
 
-const source = (Task: string, ...pieces: readonly (string | Error)[]) => ({
-  of: { Alloc: 'a', Group: 'g', Task, Node: 'n', Stream: 'stdout' },
-  untimedMs: Date.parse('2026-01-02T00:00:00Z'),
-  open: async () =>
-    (async function* () {
-      for (const piece of pieces) {
-        if (piece instanceof Error) throw piece;
-        yield Buffer.from(piece);
-      }
-    })(),
+const output = (text: string, ...times: number[]): LogPiece => ({
+  kind: 'output',
+  data: Buffer.from(text),
+  times,
 });
 
-test('existing lines are merged by timestamp, and a line without one stays with the preceding line', async () => {
-  const log = new JobLog(systemClock);
-  void log.add(source('a', '2026-01-01T00:00:01Z one\n  at x\n', '2026-01-01T00:00:03Z three\n'));
-  void log.add(source('b', '{"time":"2026-01-01T00:00:02Z","msg":"two"}\n'));
-  void log.add(source('c', new Error('No path to node')));
-  const found: JobLogLine[] = [];
-  for await (const batch of log.lines(new AbortController().signal, () => false)) found.push(...batch);
-  assert.deepEqual(
-    found.map(({ Text, Error: error }) => error || Text.slice(0, 30)),
-    [
-      '2026-01-01T00:00:01Z one',
-      '  at x',
-      '{"time":"2026-01-01T00:00:02Z"',
-      '2026-01-01T00:00:03Z three',
-      'No path to node',
-    ],
+/** A source that delivers pieces, throws errors, and waits for functions. */
+const source = (Task: string, ...pieces: readonly (LogPiece | Error | (() => Promise<unknown>))[]) => ({
+  of: { Alloc: 'a', Group: 'g', Task, Node: 'n', Stream: 'stdout' },
+  untimedMs: 0,
+  untilMs: Infinity,
+  async *open() {
+    for (const piece of pieces) {
+      if (piece instanceof Error) throw piece;
+      if (typeof piece === 'function') await piece();
+      else yield piece;
+    }
+  },
+});
+
+const never = new AbortController().signal;
+
+test('lines are merged by the time of their first byte, whatever they say, and wait for a slow node', async () => {
+  const clock = new VirtualClock();
+  const log = new JobLog(clock, never);
+  void log.add(
+    source(
+      'a',
+      output('2030-01-01T00:00:00Z one\nthr', 0, 1_000, 25, 3_000),
+      output('ee\nsix\n', 0, 5_000, 3, 6_000),
+    ),
   );
+  void log.add(
+    source('b', () => clock.sleep(2_000), { kind: 'cut' }, output('two\nfour\n', 0, 2_000, 4, 4_000)),
+  );
+  void log.add(source('c', new Error('No path to node')));
+  void log.add({ ...source('d', output('five\nlate\n', 0, 5_999, 5, 6_000)), untilMs: 5 });
+  const merged = Array.fromAsync(log.lines(() => false));
+  await clock.advance(3_000);
+  const found: JobLogLine[] = (await merged).flat();
+  assert.deepEqual(
+    found.map(({ Text, Error: error }) => error || Text),
+    ['2030-01-01T00:00:00Z one', 'two', 'three', 'four', 'five', 'six', 'No path to node'],
+  );
+  assert.equal(found[2]?.Time, '1970-01-01T00:00:00.003Z');
+  assert.deepEqual(
+    found.filter(({ IsCut }) => IsCut),
+    [found[1]],
+  );
+});
+
+test('new lines that arrive a moment apart are put in order, and a silent node holds none back for long', async () => {
+  const clock = new VirtualClock();
+  const log = new JobLog(clock, never);
+  const forever = () => new Promise(() => {});
+  const caughtUp = { kind: 'caught-up' } as const;
+  void log.add(source('a', caughtUp, () => clock.sleep(10_000), output('second\n', 0, 2), forever));
+  void log.add(source('b', caughtUp, () => clock.sleep(10_050), output('first\n', 0, 1), forever));
+  void log.add(source('hung', forever));
+  const texts: string[] = [];
+  void (async () => {
+    for await (const batch of log.lines(() => true)) texts.push(...batch.map(({ Text }) => Text));
+  })();
+  for (let step = 0; step < 206; step++) await clock.advance(50);
+  assert.deepEqual(texts, ['first', 'second']);
 });
 
 test('lines are reassembled from chunks, wherever the chunks are split', () => {
@@ -63,38 +102,34 @@ test('timestamps are parsed from the start of a line or from a time field', () =
     assert.equal(timestampInLogLine(line), undefined, line);
 });
 
-test('a large log is read only as fast as it is delivered, in small batches, and completely', async () => {
-  const line = Buffer.from(`${'x'.repeat(9_999)}\n`);
-  const total = (3 * maxBufferedLogChars) / line.length;
+test('large logs are read only as fast as they are delivered, in small batches, completely and in order', async () => {
+  const text = `${'x'.repeat(9_999)}\n`;
+  const total = (3 * maxBufferedLogChars) / text.length;
   let read = 0;
   let delivered = 0;
-  const open = async () =>
-    (async function* () {
-      for (; read < total; read += 1) yield line;
-    })();
-  const log = new JobLog(systemClock);
-  void log.add({ ...source('a'), open });
-  for await (const batch of log.lines(new AbortController().signal, () => false)) {
-    delivered += batch.length;
-    assert.ok(batch.length * line.length < 500_000, `a batch of ${batch.length} lines`);
-    assert.ok((read - delivered) * line.length <= maxBufferedLogChars, `${read - delivered} lines buffered`);
+  const log = new JobLog(systemClock, never);
+  for (const first of [0, 1]) {
+    async function* open() {
+      for (let at = first; at < total; at += 2, read += 1) yield output(text, 0, at * 1_000);
+    }
+    void log.add({ ...source('a'), open });
+  }
+  for await (const batch of log.lines(() => false)) {
+    for (const { Time } of batch) assert.equal(Date.parse(Time), delivered++);
+    assert.ok(batch.length * text.length < 500_000, `a batch of ${batch.length} lines`);
+    assert.ok((read - delivered) * text.length <= maxBufferedLogChars, `${read - delivered} lines buffered`);
   }
   assert.equal(delivered, total);
 });
 
 test('text without a newline is delivered while the task keeps running, and only once', async () => {
   const seen = Promise.withResolvers<void>();
-  const open = async () =>
-    (async function* () {
-      yield Buffer.from('fir');
-      yield Buffer.from('st\nConnecting... ');
-      await seen.promise;
-      yield Buffer.from('\r\n\nlast');
-    })();
-  const log = new JobLog(systemClock);
-  void log.add({ ...source('a'), open });
+  const log = new JobLog(systemClock, AbortSignal.timeout(30_000));
+  void log.add(
+    source('a', output('fir'), output('st\nConnecting... '), () => seen.promise, output('\r\n\nlast')),
+  );
   const texts: string[] = [];
-  for await (const batch of log.lines(AbortSignal.timeout(30_000), () => false)) {
+  for await (const batch of log.lines(() => false)) {
     texts.push(...batch.map(({ Text }) => Text));
     if (texts.includes('Connecting... ')) seen.resolve();
   }

@@ -53,7 +53,7 @@ test('at most 200 streams are open at a time', async () => {
   assert.equal((await followed([range(200), range(202)], { ends: false })).length, 200);
 });
 
-test('lines without timestamps are in the order of their tasks, and those of the running one come last', async () => {
+test("lines from Nomad's clients, which have no times, are in the order of their tasks, and those of the running one come last", async () => {
   const at = (minute: number): string => `2026-01-01T00:0${minute}:00Z`;
   const stub = (ID: string, started: number, finished?: number) => ({
     ID,
@@ -81,7 +81,8 @@ test('lines without timestamps are in the order of their tasks, and those of the
     stream: async (_method: unknown, { AllocID }: { readonly AllocID: string }) => {
       // The oldest one's node is slow.
       if (AllocID === 'v1') await clock.sleep(1_000);
-      throw new Error('the log is gone');
+      const Payload = Buffer.from(JSON.stringify(frame(0, 0, 'line\n')));
+      return { close: () => {}, frames: () => [{ Payload }] };
     },
   };
   const call = {
@@ -123,13 +124,13 @@ async function follow(statuses: readonly (string | Error)[], replies: readonly R
       if (ClientStatus instanceof Error) throw ClientStatus;
       return { Index: 1, Allocations: ClientStatus ? [{ ID: 'a', ClientStatus, TaskStates }] : [] };
     },
-    stream: async (_method: unknown, args: { readonly PlainText: boolean; readonly Follow: boolean }) => ({
+    stream: async (_method: unknown, args: { readonly Follow: boolean }) => ({
       close: () => {},
       async *frames() {
         const reply = left.replies.shift() ?? (await never);
         for (const each of args.Follow ? reply : reply.slice(0, 1)) {
           if (each instanceof Error) throw each;
-          yield { Payload: Buffer.from(args.PlainText ? atob(each.Data) : JSON.stringify(each)) };
+          yield { Payload: Buffer.from(JSON.stringify(each)) };
         }
       },
     }),

@@ -3,71 +3,62 @@
 
 import {
   type AllocListStub,
+  decode,
   type FileSystem_Logs,
   Job_Allocations,
   type JobLogLine,
+  logInterruptedPrefix,
   type routes,
   type TaskState,
+  TimedLogFrame,
 } from '@serai/api';
 import { AppError, backoffMs } from '#base';
 import { isClientTerminal } from '#model';
 import { payloads } from '#rpc';
 import { followBackoff, followLog, isLastingFailure } from '../logs/followed-log.ts';
-import { JobLog, type LogSource } from '../logs/job-log.ts';
+import { JobLog } from '../logs/job-log.ts';
+import { logPeriodOf } from '../logs/period.ts';
+import type { LogPiece, LogSource } from '../logs/source-lines.ts';
 import type { Call } from '../request/call.ts';
 import { untrustedHeaders } from '../response/headers.ts';
 import type { Outcome } from '../response/outcome.ts';
 
-/** Maximum number of task log streams merged for one job at a time, newest allocations first. Further ones are skipped. */
+/** Maximum number of task log streams merged for one job at a time, running allocations first. A notice counts the rest. */
 const maxSources = 200;
+/** Maximum number of other jobs whose logs are merged with a job's. More are rejected. */
+const maxMergedRuns = 200;
 
 type LogsCall = Call<typeof routes.overview.logs>;
 
 /** Handles a request for a job's merged logs, and responds with a stream of JSON lines. */
 export async function jobLogs(call: LogsCall, method: typeof FileSystem_Logs): Promise<Outcome> {
-  const { type = '', follow } = call.query;
+  const { type = '', follow, run = [], tail = -1 } = call.query;
+  const { clock } = call.services;
   if (!['', 'stdout', 'stderr'].includes(type))
     throw new AppError('invalid', 'type must be stdout or stderr');
+  if (run.length > maxMergedRuns) throw new AppError('invalid', `run may name at most ${maxMergedRuns} jobs`);
+  const range = { Tail: tail, ...logPeriodOf(call.query, clock.nowMs()) };
   const ended = new AbortController();
   const signal = AbortSignal.any([call.signal, ended.signal]);
-  const log = new JobLog(call.services.clock);
-  /** The streams that were read or skipped, with their allocation IDs. */
-  const known = new Map<string, string>();
-  /** The IDs of the allocations that may still write output. */
-  let live = new Set<string>();
-  const reading = { call, method, signal, isLive: (allocId: string) => live.has(allocId) };
-  let open = 0;
-  const look = async (index: number): Promise<number> => {
-    const args = { ...call.read(), JobID: call.params.id, All: false, MinQueryIndex: index, MaxQueryTime: 0 };
-    const reply = await call.services.rpc.call(Job_Allocations, args, { signal });
-    const listed = new Set(reply.Allocations?.map(({ ID }) => ID));
-    live = new Set(reply.Allocations?.filter((alloc) => !isClientTerminal(alloc)).map(({ ID }) => ID));
-    for (const [key, allocId] of known) if (!listed.has(allocId)) known.delete(key);
-    for (const source of sourcesOf(reading, reply.Allocations ?? [])) {
-      const { Alloc, Task, Stream } = source.of;
-      const key = `${Alloc} ${Task} ${Stream}`;
-      const isFull = open >= maxSources;
-      // A stream that starts later gets another chance, since the one that it replaces may be about to end.
-      if (known.has(key) || (isFull && index > 0)) continue;
-      known.set(key, Alloc);
-      if (isFull) continue;
-      open += 1;
-      void log.add(source).then(() => {
-        open -= 1;
-      });
-    }
-    return reply.Index;
-  };
-  const first = await look(0);
+  const log = new JobLog(clock, signal);
+  const reading = { call, method, signal, range, log, streams: { open: 0 } };
+  const jobs = [...new Set([call.params.id, ...run])].map((id) => new JobSources(reading, id));
   let failure: AppError | undefined;
-  if (follow)
-    void watch(reading, look, first).catch((error: unknown) => {
-      failure = AppError.from(error);
-      live.clear();
-    });
+  try {
+    const indexes = await Promise.all(jobs.map((job) => job.look(0)));
+    if (follow)
+      for (const [at, job] of jobs.entries())
+        void watch(reading, (index) => job.look(index), indexes[at] ?? 0).catch((error: unknown) => {
+          failure = AppError.from(error);
+          for (const each of jobs) each.stopFollowing();
+        });
+  } catch (error) {
+    ended.abort();
+    throw error;
+  }
   async function* batches(): AsyncGenerator<readonly JobLogLine[]> {
     // If watching fails, the open log streams continue, and the response fails after them.
-    yield* log.lines(signal, () => follow && !failure);
+    yield* log.lines(() => follow && !failure);
     if (failure && !signal.aborted) throw failure;
   }
   return {
@@ -76,6 +67,74 @@ export async function jobLogs(call: LogsCall, method: typeof FileSystem_Logs): P
     contentType: 'application/x-ndjson; charset=utf-8',
     headers: untrustedHeaders,
   };
+}
+
+interface Reading {
+  readonly call: LogsCall;
+  readonly method: typeof FileSystem_Logs;
+  readonly signal: AbortSignal;
+  readonly range: { readonly Tail: number; readonly SinceMs: number; readonly UntilMs: number };
+  readonly log: JobLog;
+  /** How many streams of all jobs are open. */
+  readonly streams: { open: number };
+}
+
+/** Adds the log streams of one job's allocations to the merged log. */
+class JobSources {
+  readonly #reading: Reading;
+  readonly #jobId: string;
+  /** The streams that were read or skipped, with their allocation IDs. */
+  readonly #known = new Map<string, string>();
+  /** The IDs of the allocations that are followed, since they may still write output. */
+  #live = new Set<string>();
+
+  constructor(reading: Reading, jobId: string) {
+    this.#reading = reading;
+    this.#jobId = jobId;
+  }
+
+  /** Lists the job's allocations once they have changed after an index, and opens their new streams. */
+  async look(index: number): Promise<number> {
+    const { call, signal, log, streams } = this.#reading;
+    const args = { ...call.read(), JobID: this.#jobId, All: false, MinQueryIndex: index, MaxQueryTime: 0 };
+    const reply = await call.services.rpc.call(Job_Allocations, args, { signal });
+    const allocs = reply.Allocations ?? [];
+    const listed = new Set(allocs.map(({ ID }) => ID));
+    // An allocation whose task waits for its restart is pending, and is followed too.
+    const live = call.query.follow ? allocs.filter((alloc) => !isClientTerminal(alloc)) : [];
+    this.#live = new Set(live.map(({ ID }) => ID));
+    for (const [key, allocId] of this.#known) if (!listed.has(allocId)) this.#known.delete(key);
+    // The limit of lines is for the past, so a task that starts later is read whole.
+    const range = index === 0 ? this.#reading.range : { ...this.#reading.range, Tail: -1 };
+    const skipped: LogSource[] = [];
+    for (const source of sourcesOf({ ...this.#reading, range }, allocs, (id) => this.#live.has(id))) {
+      const { Alloc, Task, Stream } = source.of;
+      const key = `${Alloc} ${Task} ${Stream}`;
+      const isFull = streams.open >= maxSources;
+      // A stream that starts later gets another chance, since the one that it replaces may be about to end.
+      if (this.#known.has(key) || (isFull && index > 0)) continue;
+      this.#known.set(key, Alloc);
+      if (isFull) skipped.push(source);
+      else {
+        streams.open += 1;
+        void log.add(source).then(() => {
+          streams.open -= 1;
+        });
+      }
+    }
+    if (skipped[0]) void log.add({ ...skipped[0], open: () => skippedNotice(skipped.length) });
+    return reply.Index;
+  }
+
+  stopFollowing(): void {
+    this.#live.clear();
+  }
+}
+
+async function* skippedNotice(count: number): AsyncGenerator<LogPiece> {
+  const limit = `at most ${maxSources} are merged`;
+  const text = `${count} older stream(s) are left out, since ${limit}; select a service or task`;
+  yield { kind: 'notice', text: logInterruptedPrefix + text };
 }
 
 /** Repeats a blocking query, also through temporary failures such as an election. */
@@ -109,21 +168,18 @@ async function* textOf(
   }
 }
 
-interface Reading {
-  readonly call: LogsCall;
-  readonly method: typeof FileSystem_Logs;
-  readonly signal: AbortSignal;
-  readonly isLive: (allocId: string) => boolean;
-}
-
-function sourcesOf(reading: Reading, allocs: readonly AllocListStub[]): LogSource[] {
+function sourcesOf(
+  reading: Reading,
+  allocs: readonly AllocListStub[],
+  isLive: (allocId: string) => boolean,
+): LogSource[] {
   const { call } = reading;
   const { group = '', task = '', type = '', alloc: wanted = [], ended } = call.query;
   const isWanted = (alloc: AllocListStub): boolean =>
     (group === '' || alloc.TaskGroup === group) &&
     (wanted.length === 0 || wanted.some((prefix) => alloc.ID.startsWith(prefix))) &&
     (ended || alloc.ClientStatus === 'running' || alloc.ClientStatus === 'pending');
-  // Without timestamps, the output of a task that runs or waits to restart follows that of all tasks that have exited.
+  // Without times, the output of a task that runs or waits to restart follows that of all tasks that have exited.
   const lastExitMs = allocs
     .flatMap(({ TaskStates }) => Object.values(TaskStates ?? {}))
     .reduce((latest, { FinishedAt }) => Math.max(latest, Date.parse(FinishedAt) || 0), 0);
@@ -133,7 +189,9 @@ function sourcesOf(reading: Reading, allocs: readonly AllocListStub[]): LogSourc
   };
   return allocs
     .filter(isWanted)
-    .toSorted((a, b) => b.CreateIndex - a.CreateIndex)
+    .toSorted(
+      (a, b) => Number(isClientTerminal(a)) - Number(isClientTerminal(b)) || b.CreateIndex - a.CreateIndex,
+    )
     .flatMap((alloc) =>
       Object.entries(alloc.TaskStates ?? {})
         // One that has not run yet has no output: it is looked at again when it has.
@@ -147,34 +205,47 @@ function sourcesOf(reading: Reading, allocs: readonly AllocListStub[]): LogSourc
               Node: alloc.NodeName,
               Stream: LogType,
             };
-            return { of, untimedMs: untimedMsOf(state, alloc), open: openerOf(reading, of) };
+            return {
+              of,
+              untimedMs: untimedMsOf(state, alloc),
+              untilMs: reading.range.UntilMs || Infinity,
+              open: () => openLog(reading, of, () => isLive(alloc.ID)),
+            };
           }),
         ),
     );
 }
 
-function openerOf(reading: Reading, { Alloc, Task, Stream }: LogSource['of']): LogSource['open'] {
-  const { call, signal } = reading;
-  const { follow, bytes } = call.query;
-  const args = { ...call.read(), AllocID: Alloc, Task, LogType: Stream, Origin: 'end' };
-  // An allocation whose task waits for its restart is pending, and is followed too.
-  const isLive = (): boolean => reading.isLive(Alloc);
-  if (!follow || !isLive())
-    return async () => read(reading, { ...args, Offset: bytes, PlainText: true, Follow: false });
-  const open = (Offset: number) => read(reading, { ...args, Offset, PlainText: false, Follow: true });
-  return async (report) => followLog({ open, bytes, isLive, report }, call.services.clock, signal);
+function openLog(
+  reading: Reading,
+  { Alloc, Task, Stream }: LogSource['of'],
+  isLive: () => boolean,
+): AsyncIterable<LogPiece> {
+  const { call, signal, range } = reading;
+  const args = { ...call.read(), AllocID: Alloc, Task, LogType: Stream, Origin: 'end', PlainText: false };
+  const Follow = isLive();
+  const open = (resumeBytes: number | undefined): AsyncIterable<TimedLogFrame> =>
+    read(reading, {
+      ...args,
+      Follow,
+      Offset: resumeBytes ?? call.query.bytes,
+      Timed: resumeBytes === undefined ? range : { ...range, Tail: -1 },
+    });
+  return followLog({ open, isLive }, call.services.clock, signal);
 }
 
 async function* read(
   { call, method, signal }: Reading,
   args: Readonly<Record<string, unknown>>,
-): AsyncGenerator<Uint8Array> {
+): AsyncGenerator<TimedLogFrame> {
   const stream = await call.services.rpc.stream(method, args, { signal });
   const close = (): void => stream.close();
   signal.addEventListener('abort', close, { once: true });
   try {
-    yield* payloads(stream);
+    for await (const payload of payloads(stream))
+      yield decode(TimedLogFrame, JSON.parse(Buffer.from(payload).toString()));
   } finally {
+    close();
     signal.removeEventListener('abort', close);
   }
 }

@@ -3,7 +3,7 @@
 
 import { ClientLogs_Search, Logs_Search, make, type RequestOf } from '@serai/api';
 import { AppError } from '#base';
-import { maxLogSearchLines, NewestLogLines, parseLogCursor } from '#model';
+import { maxExceptedAllocs, maxLogSearchLines, NewestLogLines, parseLogCursor } from '#model';
 import { type AskNodesContext, askNodes } from '../cluster/ask-nodes.ts';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
 import { namespaceOf } from '../core/query.ts';
@@ -30,6 +30,7 @@ export function logSearchEndpoint(context: AskNodesContext): Endpoint {
       UntilMs,
       Cursor,
       Limit,
+      Except: args.Except ?? [],
       Namespace,
       NamespaceCreateIndex: namespace.CreateIndex,
       Region: context.options.region,
@@ -85,6 +86,7 @@ function checkSearch({
   UntilMs,
   Cursor,
   Limit,
+  Except,
 }: RequestOf<typeof Logs_Search>): void {
   if (JobID === '') throw new AppError('invalid', 'missing job ID');
   if (!['', 'stdout', 'stderr'].includes(Stream))
@@ -94,6 +96,8 @@ function checkSearch({
   if (UntilMs !== 0 && UntilMs < SinceMs) throw new AppError('invalid', 'until must not be before since');
   if (Cursor !== '' && !parseLogCursor(Cursor))
     throw new AppError('invalid', 'cursor must be a value that an earlier search returned');
+  if ((Except?.length ?? 0) > maxExceptedAllocs)
+    throw new AppError('invalid', `except may name at most ${maxExceptedAllocs} allocations`);
   if (Limit < 1 || Limit > maxLogSearchLines)
     throw new AppError('invalid', `limit must be between 1 and ${maxLogSearchLines}`);
 }

@@ -31,6 +31,10 @@ struct stream {
   int file;        /* current log file, -1: none */
   u64 index, size; /* of the current log file */
   int midLine;     /* what was written last is no whole line */
+  int times;       /* time records of the current log file, -1: none */
+  u64 timesBytes;  /* their size */
+  u64 lastUs;      /* time of the last one */
+  u64 lastOffset;  /* and its offset */
 };
 
 static struct {
@@ -45,7 +49,8 @@ static struct {
 static char buffer[bufferBytes];
 static char text[1024];
 static int stateFd = -1, logFd = -1, exitFd = -1, controlFd = -1, signalFd = -1, killFd = -1;
-static struct stream streams[2] = {{"stdout", -1, -1, 0, 0, 0}, {"stderr", -1, -1, 0, 0, 0}};
+static struct stream streams[2] = {{.kind = "stdout", .pipe = -1, .file = -1, .times = -1},
+                                   {.kind = "stderr", .pipe = -1, .file = -1, .times = -1}};
 static long taskPid;
 static char logName[256], cgroupPath[512], memoryEvents[512];
 static char limitDirs[limitDirBytes]; /* one after the other, each with its end */

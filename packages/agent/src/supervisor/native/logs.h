@@ -4,6 +4,7 @@
 #define SERAI_LOGS_H
 
 #include "base.h"
+#include "log-times.h"
 
 static char *logFileName(const struct stream *s, u64 index) {
   char *at = put(put(text, logName), ".");
@@ -34,20 +35,14 @@ static long scanLogs(const struct stream *s, long keepFrom) {
       struct dirent64_ *entry = (struct dirent64_ *)(buffer + at);
       long index = logIndexOf(s, entry->name);
       if (index > highest) highest = index;
-      if (index >= 0 && index < keepFrom) C3(unlinkat, logFd, entry->name, 0);
+      if (index >= 0 && index < keepFrom) {
+        C3(unlinkat, logFd, entry->name, 0);
+        removeTimes(s, (u64)index);
+      }
       at += entry->length;
     }
   C1(close, fd);
   return highest;
-}
-
-/* Type, links and size of a name in the log directory, or of an open file when the name is empty. */
-static int isPlainFile(int fd, const char *name, u64 *size) {
-  struct statx_ st;
-  long r = C5(statx, fd, name, AT_SYMLINK_NOFOLLOW | AT_EMPTY_PATH, STATX_TYPE_NLINK_SIZE, &st);
-  if (r < 0) return r == -ENOENT_ ? -1 : 0;
-  *size = st.size;
-  return (st.mode & S_IFMT_) == S_IFREG_ && st.nlink == 1;
 }
 
 /*
@@ -67,6 +62,7 @@ static int openLog(struct stream *s, u64 index) {
   s->file = (int)fd;
   s->index = index;
   s->size = size;
+  openTimes(s);
   return 0;
 }
 
@@ -75,7 +71,10 @@ static int nextLog(struct stream *s, u64 index) {
   if (s->file >= 0) C1(close, s->file);
   s->file = -1;
   for (int skips = 0; skips < maxSkips; index++) {
-    if (index >= spec.maxFiles) C3(unlinkat, logFd, logFileName(s, index - spec.maxFiles), 0);
+    if (index >= spec.maxFiles) {
+      C3(unlinkat, logFd, logFileName(s, index - spec.maxFiles), 0);
+      removeTimes(s, index - spec.maxFiles);
+    }
     int r = openLog(s, index);
     if (r == -EISDIR_ || r == -ELOOP_) {
       skips++;
@@ -120,6 +119,7 @@ static void writeLog(struct stream *s, const char *data, u64 count) {
       return;
     }
     u64 part = portion(s, data, count);
+    if (part > 0) recordTime(s);
     long wrote = C3(write, s->file, data, part);
     if (wrote < 0 || (wrote == 0 && part > 0)) {
       droppedBytes += count;

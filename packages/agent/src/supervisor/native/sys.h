@@ -46,7 +46,7 @@ static long call(long n, long a, long b, long c, long d, long e) {
 #define O_NOFOLLOW 0400000
 enum {
   NR_read = 0, NR_write = 1, NR_close = 3, NR_mmap = 9, NR_munmap = 11, NR_rt_sigaction = 13,
-  NR_rt_sigprocmask = 14, NR_ioctl = 16, NR_pwrite64 = 18, NR_getpid = 39, NR_socket = 41, NR_socketpair = 53, NR_setns = 308, NR_connect = 42, NR_bind = 49, NR_listen = 50, NR_clone = 56, NR_execve = 59, NR_wait4 = 61,
+  NR_rt_sigprocmask = 14, NR_ioctl = 16, NR_pread64 = 17, NR_pwrite64 = 18, NR_getpid = 39, NR_socket = 41, NR_socketpair = 53, NR_setns = 308, NR_connect = 42, NR_bind = 49, NR_listen = 50, NR_clone = 56, NR_execve = 59, NR_wait4 = 61,
   NR_kill = 62, NR_shutdown = 48, NR_fcntl = 72, NR_ftruncate = 77, NR_getcwd = 79, NR_chdir = 80, NR_fchown = 93, NR_umask = 95, NR_setsid = 112,
   NR_capset = 126, NR_setgroups = 116, NR_setresuid = 117, NR_setresgid = 119, NR_prctl = 157, NR_getdents64 = 217,
   NR_exit_group = 231, NR_openat = 257, NR_mknodat = 259, NR_unlinkat = 263, NR_renameat = 264, NR_ppoll = 271,
@@ -82,7 +82,7 @@ __asm__(".globl _start\n_start:\n endbr64\n xor %ebp,%ebp\n mov %rsp,%rdi\n and 
 enum {
   NR_getcwd = 17, NR_dup3 = 24, NR_fcntl = 25, NR_ioctl = 29, NR_mknodat = 33, NR_unlinkat = 35, NR_renameat = 38, NR_ftruncate = 46,
   NR_chdir = 49, NR_fchown = 55, NR_openat = 56, NR_close = 57, NR_pipe2 = 59, NR_getdents64 = 61, NR_read = 63,
-  NR_capset = 91, NR_write = 64, NR_pwrite64 = 68, NR_ppoll = 73, NR_signalfd4 = 74, NR_exit_group = 94, NR_kill = 129,
+  NR_capset = 91, NR_write = 64, NR_pread64 = 67, NR_pwrite64 = 68, NR_ppoll = 73, NR_signalfd4 = 74, NR_exit_group = 94, NR_kill = 129,
   NR_rt_sigaction = 134, NR_rt_sigprocmask = 135, NR_setresuid = 147, NR_setresgid = 149, NR_setsid = 157, NR_shutdown = 210,
   NR_setgroups = 159, NR_umask = 166, NR_socket = 198, NR_socketpair = 199, NR_setns = 268, NR_bind = 200, NR_listen = 201, NR_connect = 203, NR_accept4 = 242, NR_prctl = 167, NR_getpid = 172, NR_munmap = 215, NR_clone = 220,
   NR_execve = 221, NR_seccomp = 277, NR_mmap = 222, NR_wait4 = 260, NR_statx = 291, NR_close_range = 436,
@@ -130,6 +130,7 @@ __asm__(".globl _start\n_start:\n bti c\n mov x29,#0\n mov x30,#0\n mov x0,sp\n 
 #define SIGPIPE_ 13
 #define SIGTERM_ 15
 #define SIGCHLD_ 17
+#define CLOCK_REALTIME_ 0
 #define CLOCK_MONOTONIC_ 1
 #define MS_NOSUID_ 2
 #define MS_NODEV_ 4

@@ -15,6 +15,7 @@ import {
   type TaskExec,
   type TaskStart,
 } from '#drivers';
+import { LogTimeReader, logTimesPath } from '#supervisor';
 import { eventually, TaskSandbox } from './task-sandbox.ts';
 
 export type Behaviour =
@@ -150,11 +151,15 @@ function startAndEnd(harness: DriverHarness): void {
     await assert.rejects(driver.wait(id, AbortSignal.abort(new Error('at once'))), /at once/);
   });
 
-  test('output is written to the log file', async (t) => {
+  test('output is written to the log file, with its time', async (t) => {
     const { driver, begin, sandbox } = fixtureOf(harness, t);
-    const { id } = await begin({ kind: 'print', text: 'héllo\n' });
+    const beforeMs = Date.now();
+    const { id, task } = await begin({ kind: 'print', text: 'héllo\n' });
     await driver.wait(id, never);
     assert.equal(sandbox.output().toString(), 'héllo\n');
+    const [time] = await new LogTimeReader(logTimesPath(task.paths.stateDir, 'stdout', 0)).between(0, 1);
+    assert.equal(time?.offset, 0);
+    assert.ok(time.timeUs >= beforeMs * 1_000 && time.timeUs < (Date.now() + 1) * 1_000, `${time.timeUs}`);
   });
 
   test('stats are reported while the task runs and after it exits', async (t) => {

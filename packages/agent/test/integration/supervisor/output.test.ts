@@ -23,6 +23,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { LogTimeReader, logTimesPath } from '#supervisor';
 import { eventually, TaskSandbox } from '../../conformance/drivers/task-sandbox.ts';
 import { isRoot, never, rawExec } from './fixture.ts';
 
@@ -39,6 +40,27 @@ test('100 MB of output is rotated into size-limited files, the newest last', asy
   for (const name of files) assert.ok(statSync(join(sandbox.logDir, name)).size <= 2 * megabyte);
   assert.deepEqual(files, ['web.stdout.48', 'web.stdout.49', 'web.stdout.50']);
   assert.ok(sandbox.output().toString('latin1').endsWith('x\nthe end\n'));
+  const times = readdirSync(join(sandbox.base, 'state/0')).filter((name) => name.startsWith('times.stdout'));
+  assert.deepEqual(times.sort(), ['times.stdout.48', 'times.stdout.49', 'times.stdout.50']);
+});
+
+test('the times of output start over when its file is truncated', async (t) => {
+  const { driver, sh, sandbox } = rawExec(t);
+  const file = join(sandbox.logDir, 'web.stdout.0');
+  const written = (text: string): string =>
+    `echo ${text}; until grep -q ${text} ${file}; do :; done; sleep 0.01`;
+  const id = await sh(
+    ['one', 'two', 'three'].map(written).concat(`: > ${file}`, written('four'), 'echo five').join('; '),
+  );
+  await driver.wait(id, never);
+  const times = await new LogTimeReader(logTimesPath(join(sandbox.base, 'state/0'), 'stdout', 0)).between(
+    0,
+    99,
+  );
+  assert.deepEqual(
+    [sandbox.output().toString(), times.map(({ offset }) => offset)],
+    ['four\nfive\n', [0, 5]],
+  );
 });
 
 test('lines are not split or lost when files rotate', async (t) => {

@@ -76,6 +76,7 @@ export function ReleaseLogs({
           ) : (
             <LogViewer
               request={{ job, namespace: app.Namespace, allocations, group: '', task }}
+              searchedJob={app.ID}
               nameOf={(id) => id.slice(0, 4)}
             />
           )

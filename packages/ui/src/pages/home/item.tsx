@@ -146,7 +146,8 @@ interface JobName {
 function Logs({ item }: { readonly item: AttentionItem }): JSX.Element {
   const { ID: job, Namespace: namespace, Service: service, IsProject } = item;
   const release = item.Kind === 'deployment-rolled-back' ? 'failed' : '';
-  const href = IsProject ? linkTo.app(item, 'logs', { service, release }) : to('logs', { job, namespace });
+  const live = IsProject ? linkTo.app(item, 'logs', { service, release }) : to('logs', { job, namespace });
+  const href = item.LastLines ? linkTo.lastLines(item, item.LastLines) : live;
   return (
     <IfPermitted anyOf={[`read-logs on namespace ${namespace}`, `read-fs on namespace ${namespace}`]}>
       <LinkButton small icon="logs" href={href}>

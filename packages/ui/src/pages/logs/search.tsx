@@ -1,16 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
 // The page that searches a job's logs.
 
-import { type JobLogLine, routes } from '@serai/api';
 import type { JSX } from 'preact';
-import { useMemo, useState } from 'preact/hooks';
-import { type PageProps, ProblemNotice, setQuery, useTitle } from '../../app/index.ts';
-import { Button, EmptyState, Field, Loading, Notice, PageHeader, usePreference } from '../../design/index.ts';
-import { useLive } from '../../live/index.ts';
+import { useReducer, useState } from 'preact/hooks';
+import { type PageProps, setQuery, useTitle } from '../../app/index.ts';
+import { Button, Field, PageHeader } from '../../design/index.ts';
 import { logSearchStrings as strings } from '../../strings/logs.ts';
-import { LogBuffer, LogLines } from '../../widgets/logs/index.ts';
+import { LogMatches } from '../../widgets/logs/index.ts';
 
-const fields = ['job', 'namespace', 'text', 'since', 'until'] as const;
+const fields = ['job', 'namespace', 'task', 'text', 'since', 'until'] as const;
 type Search = Readonly<Record<(typeof fields)[number], string>>;
 
 /** The page that searches a job's current and retained task logs by time and text. The job need not exist anymore. */
@@ -18,13 +16,15 @@ export function Page({ query }: PageProps): JSX.Element {
   const get = (name: string): string => query.get(name) ?? '';
   const job = get('job');
   const namespace = get('namespace') || 'default';
-  const filter = { text: get('text'), since: get('since'), until: get('until') };
-  const cursor = get('cursor');
-  const search = { job, namespace, ...filter };
-  const input = { params: { id: job }, query: { ...filter, cursor }, options: { namespace } };
-  const { value, error, retry, old } = useLive(routes.overview.searchLogs, job === '' ? undefined : input);
-  // Results of the previous search may be from another namespace.
-  const result = old || error !== undefined ? undefined : value;
+  const search = {
+    job,
+    namespace,
+    task: get('task'),
+    text: get('text'),
+    since: get('since'),
+    until: get('until'),
+  };
+  const [attempt, repeat] = useReducer((count: number) => count + 1, 0);
   useTitle(job, strings.title);
   return (
     <>
@@ -33,32 +33,9 @@ export function Page({ query }: PageProps): JSX.Element {
         <SearchForm
           key={JSON.stringify(search)}
           search={search}
-          repeat={cursor === '' ? retry : () => setQuery({ cursor: '' })}
+          repeat={() => (get('cursor') === '' ? repeat(undefined as never) : setQuery({ cursor: '' }))}
         />
-        {error !== undefined && <ProblemNotice error={error} retry={retry} whole={false} />}
-        {job !== '' && !result && error === undefined && <Loading lines={8} />}
-        {result && result.MissingNodes > 0 && (
-          <Notice tone="warn" title={strings.missing(result.MissingNodes)} />
-        )}
-        {(result?.Unfinished || result?.Truncated) && (
-          <Notice
-            tone="off"
-            title={result.Unfinished ? strings.unfinished : strings.truncated}
-            actions={
-              <Button
-                onClick={() =>
-                  setQuery(
-                    { cursor: (result.Unfinished ?? result.Lines?.[0])?.Cursor ?? '' },
-                    { replace: false },
-                  )
-                }
-              >
-                {strings.older}
-              </Button>
-            }
-          />
-        )}
-        {result && (!result.Unfinished || Boolean(result.Lines?.length)) && <Matches lines={result.Lines} />}
+        {job !== '' && <LogMatches search={{ ...search, group: '' }} attempt={attempt} />}
       </div>
     </>
   );
@@ -92,30 +69,5 @@ function SearchForm({
       ))}
       <Button type="submit">{strings.search}</Button>
     </form>
-  );
-}
-
-function Matches({ lines }: { readonly lines: readonly JobLogLine[] | null }): JSX.Element {
-  const zone = usePreference('zone');
-  const { buffer, names } = useMemo(() => {
-    const found = { buffer: new LogBuffer(), names: [] as string[] };
-    for (const { Alloc, Task, Time, Text } of lines ?? []) {
-      const name = `${Alloc.slice(0, 8)} ${Task}`;
-      if (!found.names.includes(name)) found.names.push(name);
-      found.buffer.add({ source: found.names.indexOf(name), text: Text, at: Date.parse(Time) });
-    }
-    return found;
-  }, [lines]);
-  if (buffer.length === 0) return <EmptyState title={strings.noMatch} />;
-  return (
-    <LogLines
-      label={strings.title}
-      buffer={buffer}
-      pattern={undefined}
-      wrap
-      times={zone}
-      nameOf={(source) => names[source] ?? ''}
-      target={undefined}
-    />
   );
 }

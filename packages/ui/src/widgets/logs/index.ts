@@ -3,6 +3,5 @@
 
 export { AgentLog } from './agent-log.tsx';
 export { LastLines } from './last-lines.tsx';
-export { LogBuffer } from './log-buffer.ts';
-export { LogLines } from './log-lines.tsx';
+export { LogMatches } from './log-matches.tsx';
 export { LogViewer } from './log-viewer.tsx';

@@ -13,7 +13,7 @@ export interface LogLine {
   /** Index into the list of log sources. */
   readonly source: number;
   readonly text: string;
-  /** The whole line, if `text` is shortened for display. */
+  /** The whole line, if `text` is changed for display. */
   readonly whole?: string;
   /** Unix milliseconds, if known. */
   readonly at: number | undefined;
@@ -54,11 +54,9 @@ export class LogBuffer {
 
   add({ source, text, at }: LogLine): void {
     const cut = text.length - maxLineLength;
-    this.#lines.push(
-      cut > 0
-        ? { source, text: `${text.slice(0, maxLineLength)} … ${cut} more`, whole: text, at }
-        : { source, text, at },
-    );
+    // Rows are counted by characters, so a tab must not take more than one column.
+    const shown = (cut > 0 ? `${text.slice(0, maxLineLength)} … ${cut} more` : text).replaceAll('\t', '    ');
+    this.#lines.push(shown === text ? { source, text, at } : { source, text: shown, whole: text, at });
     this.#show(this.#lines.length - 1);
     if (this.#lines.length > maxLines) this.#dropOldest();
   }
@@ -113,12 +111,19 @@ export class LogBuffer {
   }
 }
 
+/** Returns the regular expression of a log search that has the form `/text/`. */
+export const typedPattern = (text: string): string | undefined => /^\/(.+)\/$/.exec(text)?.[1];
+
+/** Returns the pattern that finds a text in log lines, ignoring case. */
+export const literalPattern = (text: string): RegExp =>
+  new RegExp(text.replace(/[.*+?^${}()|[\]\\]/g, '\\$&'), 'i');
+
 /** Parses a log search: `/text/` is a regular expression and anything else is literal. Undefined if empty or invalid. */
 export function parseSearchPattern(text: string): RegExp | undefined {
-  const typed = /^\/(.+)\/$/.exec(text)?.[1];
+  const typed = typedPattern(text);
   if (text.trim() === '') return undefined;
   try {
-    return new RegExp(typed ?? text.replace(/[.*+?^${}()|[\]\\]/g, '\\$&'), 'i');
+    return typed === undefined ? literalPattern(text) : new RegExp(typed, 'i');
   } catch {
     return undefined;
   }

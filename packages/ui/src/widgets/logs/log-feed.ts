@@ -44,6 +44,8 @@ export class LogFeed {
   readonly sources: LogSource[] = [];
   readonly failures: string[] = [];
   open = false;
+  /** Whether older lines were left out because of `back`. */
+  isCut = false;
 
   constructor(parts: LogFeedDependencies) {
     this.#parts = parts;
@@ -76,10 +78,11 @@ export class LogFeed {
     this.open = false;
   }
 
-  #take({ Alloc, Task, Stream, Time, Text, Error: failure }: JobLogLine): void {
+  #take({ Alloc, Task, Stream, Time, Text, Error: failure, IsCut }: JobLogLine): void {
     // A heartbeat.
     if (Alloc === '') return;
     const source = this.#indexOf({ allocation: Alloc, task: Task, type: Stream });
+    this.isCut ||= IsCut === true;
     if (failure) this.failures.push(failure);
     else this.#parts.buffer.add({ source, text: Text, at: Time === '' ? undefined : Date.parse(Time) });
   }

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // The log viewer. Its search, filter and range are in the URL, so that a view can be shared.
 
-import type { JSX } from 'preact';
+import { allLogBytes } from '@serai/api';
+import type { ComponentProps, JSX } from 'preact';
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import { setQuery, useLocation } from '../../app/index.ts';
 import {
@@ -15,43 +16,53 @@ import {
   usePreference,
 } from '../../design/index.ts';
 import { logStrings as strings } from '../../strings/logs.ts';
-import { type LogBuffer, type LogFilter, parseSearchPattern } from './log-buffer.ts';
+import { type LogBuffer, type LogFilter, parseSearchPattern, typedPattern } from './log-buffer.ts';
 import type { LogRequest, LogSource } from './log-feed.ts';
 import { LogLines } from './log-lines.tsx';
-import { useLogs } from './use-logs.ts';
+import { LogMatches } from './log-matches.tsx';
+import { type LogsState, useLogs } from './use-logs.ts';
 
-/** A byte count larger than any log, used to read from the start. */
-const allBytes = 2 ** 40;
+/** Milliseconds without typing after which the nodes are asked for matches. */
+const typingMs = 400;
 
 interface ViewerProps {
   readonly request: Omit<LogRequest, 'back'>;
   /** Returns the display name of an allocation. */
   readonly nameOf: (allocation: string) => string;
+  /** The job whose retained logs a search covers, if it is not the streamed one. */
+  readonly searchedJob?: string;
 }
 
 const modes = Object.entries(strings.modes).map(([value, text]) => ({ value, text }));
 const backs = Object.entries(strings.ranges).map(([value, text]) => ({ value, text }));
 
 /** Streams a job's or allocation's logs, with search, filtering, line wrapping and download. */
-export function LogViewer({ request, nameOf }: ViewerProps): JSX.Element {
+export function LogViewer({ request, nameOf, searchedJob = request.job }: ViewerProps): JSX.Element {
   const { query } = useLocation();
   const back = query.get('back') ?? '65536';
-  const logs = useLogs({ ...request, back: back === 'all' ? allBytes : Number(back) || 65_536 });
-  const { buffer, feed, state, problem } = logs;
+  const logs = useLogs({ ...request, back: back === 'all' ? allLogBytes : Number(back) || 65_536 });
+  const { buffer, feed, state } = logs;
   const sources = feed?.sources ?? [];
-  const wanted = useLogFilter(query, sources.length);
+  const wanted = useLogFilter(query, sources);
   useMemo(() => buffer.setFilter(wanted), [wanted, buffer]);
   const [target, setTarget] = useState<{ readonly row: number } | undefined>(undefined);
   const [times, setTimes] = useState(false);
   const [wrap, setWrap] = useState(true);
   const zone = usePreference('zone');
   const names = sources.map((source) => sourceName(source, sources, nameOf));
+  const { namespace, group, task } = request;
+  const text = useSettled(wanted.isSearch ? (query.get('find') ?? '') : '');
+  const search = { job: searchedJob, namespace, group, task, text, since: '', until: '' };
   const navigate = (step: 1 | -1): void => setTarget({ row: buffer.find(target?.row ?? -1, step) });
   useEffect(() => setTarget(undefined), [wanted]);
   return (
     <div class="logs">
       <div class="log-tools">
-        <Finder text={query.get('find') ?? ''} mode={wanted.mode} onMove={navigate} />
+        <Finder
+          text={query.get('find') ?? ''}
+          mode={wanted.isSearch ? 'all' : wanted.mode}
+          onMove={navigate}
+        />
         <Select
           bare
           label={strings.range}
@@ -60,9 +71,7 @@ export function LogViewer({ request, nameOf }: ViewerProps): JSX.Element {
           onChange={(value) => setQuery({ back: value === '65536' ? '' : value })}
         />
         <Checkbox label={strings.wrap} checked={wrap} onChange={setWrap} />
-        <span title={strings.timestampsHint}>
-          <Checkbox label={strings.timestamps} checked={times} onChange={setTimes} />
-        </span>
+        <Checkbox label={strings.timestamps} checked={times} onChange={setTimes} />
         <Button
           kind="quiet"
           icon="download"
@@ -79,8 +88,46 @@ export function LogViewer({ request, nameOf }: ViewerProps): JSX.Element {
           />
         </span>
       </div>
-      {sources.length > 1 && <Sources names={names} hidden={wanted.hidden} />}
-      {target?.row === -1 && <p class="muted">{strings.noMatches}</p>}
+      {text === '' ? (
+        <LoadedLines
+          logs={logs}
+          names={names}
+          wanted={wanted}
+          view={{ wrap, times: times ? zone : undefined, target }}
+        />
+      ) : (
+        <LogMatches search={search} />
+      )}
+    </div>
+  );
+}
+
+interface LoadedProps {
+  readonly logs: LogsState;
+  readonly names: readonly string[];
+  readonly wanted: LogFilter;
+  readonly view: Pick<ComponentProps<typeof LogLines>, 'wrap' | 'times' | 'target'>;
+}
+
+/** Shows the lines that were streamed so far, and what is missing from them. */
+function LoadedLines({ logs, names, wanted, view }: LoadedProps): JSX.Element {
+  const { buffer, feed, state, problem } = logs;
+  const sources = feed?.sources ?? [];
+  return (
+    <>
+      {sources.length > 1 && <Sources sources={sources} names={names} hidden={wanted.hidden} />}
+      {view.target?.row === -1 && <p class="muted">{strings.noMatches}</p>}
+      {feed?.isCut && (
+        <Notice
+          tone="off"
+          title={strings.cut}
+          actions={
+            <Button small onClick={() => setQuery({ back: 'all' })}>
+              {strings.loadAll}
+            </Button>
+          }
+        />
+      )}
       {(problem !== '' || state === 'ended') && (
         <Notice
           tone={problem === '' ? 'off' : 'warn'}
@@ -108,10 +155,8 @@ export function LogViewer({ request, nameOf }: ViewerProps): JSX.Element {
           label={strings.title}
           buffer={buffer}
           pattern={wanted.pattern}
-          wrap={wrap}
-          times={times ? zone : undefined}
           nameOf={(source) => (sources.length > 1 ? (names[source] ?? '') : '')}
-          target={target}
+          {...view}
         />
       )}
       <p class="muted log-count">
@@ -122,23 +167,44 @@ export function LogViewer({ request, nameOf }: ViewerProps): JSX.Element {
           .filter(Boolean)
           .join(' · ')}
       </p>
-    </div>
+    </>
   );
 }
 
-/** Reads the log filter from the query parameters `find`, `lines` and `hide`. */
-function useLogFilter(query: URLSearchParams, sources: number): LogFilter {
+/** Returns a text once it has stopped changing. */
+function useSettled(text: string): string {
+  const [settled, setSettled] = useState(text);
+  useEffect(() => {
+    const timer = setTimeout(() => setSettled(text), text === '' ? 0 : typingMs);
+    return () => clearTimeout(timer);
+  }, [text]);
+  return settled;
+}
+
+/** Names a log stream in the URL. Its position would differ the next time. */
+const keyOf = ({ allocation, task, type }: LogSource): string => `${allocation.slice(0, 8)}-${task}-${type}`;
+
+/**
+ * Reads the log filter from the query parameters `find`, `lines` and `hide`. With `isSearch`, the nodes search all
+ * retained logs for the text. They can't search for a pattern.
+ */
+function useLogFilter(
+  query: URLSearchParams,
+  sources: readonly LogSource[],
+): LogFilter & { readonly isSearch: boolean } {
   const text = query.get('find') ?? '';
-  const mode = query.get('lines') ?? 'mark';
+  const mode = query.get('lines') ?? 'all';
   const hide = query.get('hide') ?? '';
   return useMemo(() => {
-    const numbers = hide === '' ? [] : hide.split('.').map(Number);
+    const keys = hide.split('/');
+    const pattern = parseSearchPattern(text);
     return {
-      pattern: parseSearchPattern(text),
+      pattern,
       mode: mode === 'with' || mode === 'without' ? mode : 'mark',
-      hidden: new Set(numbers.filter((at) => at < sources)),
+      hidden: new Set(sources.flatMap((source, at) => (keys.includes(keyOf(source)) ? [at] : []))),
+      isSearch: mode === 'all' && pattern !== undefined && typedPattern(text) === undefined,
     };
-  }, [text, mode, hide, sources]);
+  }, [text, mode, hide, sources.length, sources[0]]);
 }
 
 function Finder(props: {
@@ -161,17 +227,19 @@ function Finder(props: {
         label={strings.find}
         placeholder={`${strings.find}: ${strings.findHint}`}
         value={text}
-        onChange={(find) => setQuery({ find })}
+        onChange={(find) => setQuery({ find, cursor: '' })}
       />
       {text !== '' && (
+        <Select
+          bare
+          label={strings.mode}
+          value={mode}
+          options={modes.filter(({ value }) => value !== 'all' || typedPattern(text) === undefined)}
+          onChange={(lines) => setQuery({ lines: lines === 'all' ? '' : lines, cursor: '' })}
+        />
+      )}
+      {text !== '' && mode !== 'all' && (
         <>
-          <Select
-            bare
-            label={strings.mode}
-            value={mode}
-            options={modes}
-            onChange={(lines) => setQuery({ lines: lines === 'mark' ? '' : lines })}
-          />
           <Button kind="quiet" repeatable icon="up" label={strings.previous} onClick={() => onMove(-1)} />
           <Button kind="quiet" repeatable icon="down" label={strings.next} onClick={() => onMove(1)} />
         </>
@@ -181,15 +249,17 @@ function Finder(props: {
 }
 
 function Sources({
+  sources,
   names,
   hidden,
 }: {
+  readonly sources: readonly LogSource[];
   readonly names: readonly string[];
   readonly hidden: ReadonlySet<number>;
 }): JSX.Element {
   const toggle = (at: number): void => {
-    const next = hidden.has(at) ? [...hidden].filter((each) => each !== at) : [...hidden, at];
-    setQuery({ hide: next.join('.') });
+    const next = sources.filter((_, each) => hidden.has(each) !== (each === at));
+    setQuery({ hide: next.map(keyOf).join('/') });
   };
   return (
     <fieldset class="log-sources">

@@ -3,23 +3,30 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { routes } from '@serai/api';
-import { searchServiceLogs } from './log-search.ts';
+import { FakeTerminal } from '#testing';
+import { warnOfOmittedLines } from './log-search.ts';
 
-test('a search reports the unlisted allocations whose lines it leaves out, of the chosen services only', async () => {
-  const Lines = [
-    { Alloc: 'collected', Task: 'web' },
-    { Alloc: 'other', Task: 'cache' },
-    { Alloc: 'current', Task: 'web' },
-    { Alloc: 'current', Task: 'web' },
+test("a period's lines that only a search finds are pointed out, of the chosen services only", async () => {
+  const retained = [
+    { Alloc: 'current-1', Task: 'web' },
+    { Alloc: 'collected', Task: 'cache' },
   ];
   const client = {
-    value: async (route: unknown) =>
+    value: async (route: unknown, { query }: { readonly query: { task: string; except: string[] } }) =>
       route === routes.jobs.allocations
-        ? [{ ID: 'current', TaskStates: { web: {} } }]
-        : { Lines, MissingNodes: 0 },
+        ? [{ ID: 'current-1' }]
+        : {
+            Lines: retained.filter(
+              ({ Alloc, Task }) => Task === query.task && !query.except.includes(Alloc.slice(0, 8)),
+            ),
+          },
   };
-  const range = { id: 'shop', services: ['web', 'db'], since: '24h', until: '', tail: 1 };
-  const { lines, omitted } = await searchServiceLogs({ client } as never, range);
-  assert.deepEqual(lines, Lines.slice(-1));
-  assert.deepEqual(omitted, ['collected']);
+  const warning = async (services: string[], since: string): Promise<string> => {
+    const ui = new FakeTerminal();
+    const job = { ID: 'shop', Namespace: 'prod' };
+    await warnOfOmittedLines(ui, { client } as never, { job, runs: [], services, since, until: '' });
+    return ui.err;
+  };
+  assert.match(await warning(['web', 'cache'], '24h'), /"serai job logs -namespace=prod -since=24h shop"/);
+  assert.deepEqual([await warning(['web'], '24h'), await warning(['cache'], '')], ['', '']);
 });

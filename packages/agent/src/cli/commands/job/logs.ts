@@ -15,8 +15,8 @@ export const command = defineCommand({
   usage: 'job logs [options] <job>',
   help: `
 Merges the standard output and standard error of all allocations of a job, including stopped ones, into one stream.
-Each line is prefixed with its allocation and task. Existing lines are ordered by the timestamps that they contain, or
-else by the start of their task, with the running ones last. -f follows the logs, including those of new allocations.
+Each line is prefixed with its allocation and task, and lines are in the order in which they were written. -f follows
+the logs, including those of new allocations.
 
 -since, -until, -grep and -limit search the logs on all nodes instead, including those of garbage-collected allocations,
 purged jobs, and launched or dispatched jobs. A search takes the job's full ID, and prints the newest matches with their
@@ -31,7 +31,7 @@ times. It exits with 2 if a node could not be searched.`,
     since: {
       kind: 'text',
       hint: 'time',
-      help: 'Search lines from this RFC 3339 time, or this long ago, such as 2h.',
+      help: 'Search lines from this RFC 3339 time, or this long ago, such as 2h or 7d.',
     },
     until: { kind: 'text', hint: 'time', help: 'Search lines up to this RFC 3339 time, or this long ago.' },
     grep: { kind: 'text', hint: 'text', help: 'Search lines that contain this text, ignoring case.' },
@@ -47,6 +47,7 @@ times. It exits with 2 if a node could not be searched.`,
       help: 'Continue a search with older lines. The previous page prints the value.',
     },
     ...jobLogFlags,
+    bytes: { ...jobLogFlags.bytes, default: 20_000 },
   },
   usesApi: true,
   endsWithReader: true,

@@ -9,6 +9,7 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
 import { test } from 'node:test';
+import { scheduler } from 'node:timers/promises';
 import { LogConfig, make } from '@serai/api';
 import { type Clock, nullLogger } from '#base';
 import { until, VirtualClock } from '#testing';
@@ -154,4 +155,37 @@ test('a collector stops without waiting for its next attempt to reach the daemon
   });
   // The virtual clock stands still, so the pause before the next attempt never ends.
   await until(() => hasStopped);
+});
+
+// maxContainerLogRate, maxContainerLogBurst
+test('a flood pauses the copying after a million lines, and a notice marks what Docker discards meanwhile', async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'serai-output-'));
+  t.after(() => rmSync(directory, { recursive: true }));
+  const chunk = Buffer.concat(
+    Array.from({ length: 20_000 }, () => frame('2026-01-02T03:04:05.000000001Z x\n')),
+  );
+  const sent = { chunks: 0, streams: 0 };
+  function* flood(): Generator<Buffer> {
+    for (;;) {
+      sent.chunks += 1;
+      yield chunk;
+    }
+  }
+  const open = async (): Promise<unknown> =>
+    sent.streams++ === 0 ? flood() : [frame('2026-01-02T03:04:09.000000001Z crash\n')];
+  const paths = { logDir: directory, stateDir: directory } as TaskPaths;
+  const logs = make(LogConfig, { MaxFiles: 1, MaxFileSizeMB: 10 });
+  const clock = new VirtualClock();
+  const collector = new LogCollector(
+    { containerId: 'c', tty: false, task: { taskName: 'web', paths, logs } },
+    { engine: { open, info: docker } as unknown as EngineClient, clock, log: nullLogger },
+  );
+  await collector.prepare();
+  collector.start();
+  // The checkpoint's timer, and the pause.
+  while (clock.pendingTimers < 2) await scheduler.yield();
+  assert.equal(sent.chunks, 52);
+  await collector.finish();
+  assert.ok(readFileSync(join(directory, 'web.stdout.0'), 'utf8').endsWith('x\ncrash\n'));
+  assert.match(readFileSync(join(directory, 'web.stderr.0'), 'utf8'), /^\[serai\] Lines are missing here/);
 });

@@ -6,13 +6,14 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { decode, int, str, struct } from '@serai/api';
-import { AppError, type Clock, type Logger, writeFileAtomic } from '#base';
+import { AppError, type Clock, type Logger, RateLimiter, writeFileAtomic } from '#base';
 import type { TaskStart } from '../../contract.ts';
 import type { EngineClient } from '../engine/engine-client.ts';
 import { hasErrorCode } from '../engine/engine-error.ts';
 import { FrameReader, type OutputFrame } from '../engine/frames.ts';
 import { ContainerInspect } from '../engine/objects.ts';
 import { splitTimestamp } from './log-time.ts';
+import { OutputBatch } from './output-batch.ts';
 import { type ReadPosition, ReadPositionTracker, startPosition } from './read-position.ts';
 import { RepeatFilter, type StreamTimes } from './repeat-filter.ts';
 import { type LogPosition, RotatedLog } from './rotated-log.ts';
@@ -27,7 +28,20 @@ const reconnectMs = 500;
  * is dropped and the exit is reported.
  */
 const maxFinalLogAttempts = 10;
+/**
+ * Maximum number of lines per second that are copied from one container over time, since the copying runs outside its
+ * CPU limit. Beyond it, copying pauses, and Docker may discard lines meanwhile.
+ */
+const maxContainerLogRate = 20_000;
+/** Maximum number of lines that are copied from one container before the limit of their rate applies. */
+const maxContainerLogBurst = 1_000_000;
+/** Number of lines that are counted against the rate at a time, so that a pause lasts up to two seconds. */
+const pacedLines = 2 * maxContainerLogRate;
 const megabyte = 1024 * 1024;
+
+const discardedNotice = Buffer.from(
+  `[serai] Lines are missing here: the container wrote more than ${maxContainerLogRate} lines per second.\n`,
+);
 
 /** The read position, and the matching positions in the log files. */
 interface Progress {
@@ -94,6 +108,11 @@ export class LogCollector {
   readonly #exited = new AbortController();
   /** Why output was lost, if any was. */
   #failure: string | undefined;
+  readonly #rate: RateLimiter;
+  /** Number of lines that were copied, but not counted against the rate yet. */
+  #uncounted = 0;
+  /** Set from a pause for the rate until the first new line after it. */
+  #wasPaced = false;
 
   constructor(
     source: LogSource,
@@ -104,11 +123,14 @@ export class LogCollector {
     this.#engine = deps.engine;
     this.#clock = deps.clock;
     this.#log = deps.log;
+    this.#rate = new RateLimiter(maxContainerLogRate, { clock: deps.clock, burst: maxContainerLogBurst });
     const { taskName, paths, logs } = source.task;
-    const file = (kind: string): RotatedLog =>
+    const file = (type: OutputFrame['kind']): RotatedLog =>
       new RotatedLog({
         logDir: paths.logDir,
-        name: `${taskName}.${kind}`,
+        stateDir: paths.stateDir,
+        task: taskName,
+        type,
         maxFiles: logs.MaxFiles,
         maxFileBytes: logs.MaxFileSizeMB * megabyte,
       });
@@ -193,7 +215,7 @@ export class LogCollector {
         if (isLast) return;
         // Either the container has exited, which is reported shortly, or the daemon only closed the stream. Read again in
         // both cases.
-        await Promise.race([this.#last.promise, this.#pause()]);
+        await Promise.race([this.#last.promise, this.#pause(Math.max(reconnectMs, this.#rateWaitMs()))]);
       } catch (error) {
         signal.throwIfAborted();
         if (hasErrorCode(error, 'unsupported')) return await this.#sayUnreadable();
@@ -201,7 +223,7 @@ export class LogCollector {
         // The daemon went away, the disk is full, or the task has replaced the log directory.
         if (this.#isLast && ++finalAttempts >= maxFinalLogAttempts) throw error;
         this.#log.debug('output of a container was interrupted', { reason: AppError.from(error).message });
-        await this.#pause();
+        await this.#pause(reconnectMs);
       }
     }
   }
@@ -211,7 +233,9 @@ export class LogCollector {
     const line = Buffer.from(
       'The output of this task is not here: its logging driver sends it elsewhere, and Docker cannot read it back.\n',
     );
-    for (const file of Object.values(this.#files)) if (file.position.sizeBytes === 0) await file.write(line);
+    const times = [{ offset: 0, timeUs: Math.floor(this.#clock.nowMs()) * 1_000 }];
+    for (const file of Object.values(this.#files))
+      if (file.position.sizeBytes === 0) await file.write(line, times);
   }
 
   async #read(): Promise<void> {
@@ -239,12 +263,24 @@ export class LogCollector {
       for await (const chunk of stream) {
         if (cut && (cut.aborted || !processExists(pid))) return;
         await this.#take(reader.push(chunk as Buffer));
+        // Closing the stream also stops Docker's share of the work. The last lines of a container are always copied.
+        if (this.#isLast || this.#rateWaitMs() === 0) continue;
+        this.#wasPaced = true;
+        return;
       }
     } catch (error) {
       if (cut?.aborted) return;
       throw error;
     }
     await this.#take(reader.end());
+  }
+
+  /** Counts the copied lines against the rate, and returns how long to wait if they exceed it. */
+  #rateWaitMs(): number {
+    if (this.#uncounted < pacedLines) return 0;
+    const waitMs = this.#rate.take('', this.#uncounted);
+    if (waitMs === 0) this.#uncounted = 0;
+    return waitMs;
   }
 
   /** Returns the ID of the container's process, or 0 if it has none. */
@@ -261,11 +297,14 @@ export class LogCollector {
   }
 
   async #take(frames: readonly OutputFrame[]): Promise<void> {
-    const parts: Record<OutputFrame['kind'], Buffer[]> = { stdout: [], stderr: [] };
+    const batch = new OutputBatch();
     const nowMs = this.#clock.nowMs();
     for (const { kind, data } of frames) {
       const line = splitTimestamp(data);
       if (!line || !this.#tracker.take(line.time)) continue;
+      this.#uncounted += 1;
+      if (this.#wasPaced && this.#tracker.hasGap) batch.add('stderr', line.time, discardedNotice);
+      this.#wasPaced = false;
       if (this.#repeats.isRepeat(kind, line.time, nowMs)) {
         this.#failure ??=
           'it was written faster than Docker could serve it; raise max-size in its logging block';
@@ -273,10 +312,12 @@ export class LogCollector {
       }
       const known = Math.min(this.#written[kind], line.text.length);
       this.#written[kind] -= known;
-      if (known < line.text.length) parts[kind].push(line.text.subarray(known));
+      if (known < line.text.length) batch.add(kind, line.time, line.text.subarray(known));
     }
-    for (const kind of ['stdout', 'stderr'] as const)
-      if (parts[kind].length > 0) await this.#files[kind].write(Buffer.concat(parts[kind]));
+    for (const kind of ['stdout', 'stderr'] as const) {
+      const { data, times } = batch.of(kind);
+      if (data.length > 0) await this.#files[kind].write(data, times);
+    }
     if (this.#written.stdout > 0 || this.#written.stderr > 0) return;
     this.#done = this.#progress;
     this.#doneTimes = this.#repeats.times;
@@ -326,11 +367,11 @@ export class LogCollector {
     return join(this.#source.task.paths.stateDir, 'output');
   }
 
-  async #pause(): Promise<void> {
+  async #pause(ms: number): Promise<void> {
     if (this.#stop.signal.aborted) return;
     const paused = Promise.withResolvers<void>();
     this.#endPause = paused.resolve;
-    this.#clock.after(reconnectMs, paused.resolve, { unref: true });
+    this.#clock.after(ms, paused.resolve, { unref: true });
     await paused.promise;
   }
 }

@@ -26,11 +26,18 @@ export class ReadPositionTracker {
   #next: { readonly since: string; seen: number } | undefined;
   #left: number;
   readonly #until: string;
+  #hasGap: boolean;
 
   constructor(position: ReadPosition) {
     this.#position = position;
     this.#left = position.seen;
     this.#until = position.last;
+    this.#hasGap = position.seen > 0;
+  }
+
+  /** Whether none of the frames before the position were sent again, so that the daemon has discarded later ones too. */
+  get hasGap(): boolean {
+    return this.#hasGap;
   }
 
   get position(): ReadPosition {
@@ -42,6 +49,7 @@ export class ReadPositionTracker {
     // The daemon may have rotated some away, so a later timestamp always counts as new.
     if (this.#left > 0 && time <= this.#until) {
       this.#left -= 1;
+      this.#hasGap = false;
       return false;
     }
     this.#left = 0;

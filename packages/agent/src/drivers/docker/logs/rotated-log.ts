@@ -2,9 +2,10 @@
 // Writes a task's output to rotated files as the supervisor does: `web.stdout.0`, `.1`, …, with the highest the newest.
 // Tasks may be able to write to the directory, so no symbolic link is followed.
 
-import type { FileHandle } from 'node:fs/promises';
+import { type FileHandle, rm } from 'node:fs/promises';
 import { dirname, relative } from 'node:path';
 import { AppError, SafeDir } from '#base';
+import { type LogTime, LogTimeWriter, logTimeAt, logTimesPath } from '#supervisor';
 
 const newline = 0x0a;
 const logMode = 0o644;
@@ -13,6 +14,8 @@ const logMode = 0o644;
  * opening the log fails.
  */
 const maxSkips = 64;
+/** Microseconds of output between checks whether somebody has truncated the log file. */
+const sizeCheckUs = 1_000_000;
 
 /** A position in a rotated log: the file's number and size. */
 export interface LogPosition {
@@ -23,8 +26,10 @@ export interface LogPosition {
 /** The directory, base file name and rotation limits of the log files of one output stream of a Docker task. */
 export interface RotatedLogOptions {
   readonly logDir: string;
-  /** `web.stdout` */
-  readonly name: string;
+  /** The task's state directory, which holds the times of its output. */
+  readonly stateDir: string;
+  readonly task: string;
+  readonly type: 'stdout' | 'stderr';
   readonly maxFiles: number;
   readonly maxFileBytes: number;
 }
@@ -35,6 +40,10 @@ export class RotatedLog {
   readonly #dir: SafeDir;
   readonly #path: string;
   #file: FileHandle | undefined;
+  #times: LogTimeWriter | undefined;
+  #sizeCheckedUs = 0;
+  /** The file's real size, which differs from the position after somebody else has changed the file. */
+  #fileBytes = 0;
   #position: LogPosition = { index: 0, sizeBytes: 0 };
   /** Whether the last write ended inside a line. */
   #isMidLine = false;
@@ -64,7 +73,9 @@ export class RotatedLog {
     return Math.max(0, later[0]?.index === position.index ? bytes - position.sizeBytes : bytes);
   }
 
-  async write(data: Buffer): Promise<void> {
+  /** Appends output. The offsets of its times count from the start of `data`. */
+  async write(data: Buffer, times: readonly LogTime[]): Promise<void> {
+    await this.#checkSize(times[0]?.timeUs ?? this.#sizeCheckedUs);
     let rest = data;
     while (rest.length > 0) {
       const room = this.#options.maxFileBytes - this.#position.sizeBytes;
@@ -75,7 +86,9 @@ export class RotatedLog {
       const maySplit = this.#isMidLine || this.#position.sizeBytes === 0;
       const part = rest.subarray(0, partOf(rest, room, maySplit));
       if (part.length > 0) this.#isMidLine = part.at(-1) !== newline;
+      await this.#record(times, data.length - rest.length, part.length);
       await this.#file?.appendFile(part);
+      this.#fileBytes += part.length;
       this.#position = { index: this.#position.index, sizeBytes: this.#position.sizeBytes + part.length };
       rest = rest.subarray(part.length);
       if (rest.length > 0) await this.#openFile(this.#position.index + 1);
@@ -83,9 +96,31 @@ export class RotatedLog {
   }
 
   async close(): Promise<void> {
-    const file = this.#file;
+    const files = [this.#file, this.#times];
     this.#file = undefined;
-    await file?.close();
+    this.#times = undefined;
+    await Promise.all(files.map((file) => file?.close()));
+  }
+
+  /** Records the times of the part of some output that is written next. A failure costs the times, never the output. */
+  async #record(times: readonly LogTime[], from: number, length: number): Promise<void> {
+    const timeUs = logTimeAt(times, from);
+    if (timeUs === undefined || length === 0) return;
+    const later = times.filter(({ offset }) => offset > from && offset < from + length);
+    const shift = this.#fileBytes - from;
+    const records = [{ offset: from, timeUs }, ...later].map((time) => ({
+      ...time,
+      offset: time.offset + shift,
+    }));
+    await this.#times?.add(records).catch(() => {});
+  }
+
+  async #checkSize(timeUs: number): Promise<void> {
+    if (!this.#file || Math.abs(timeUs - this.#sizeCheckedUs) < sizeCheckUs) return;
+    this.#sizeCheckedUs = timeUs;
+    const { size } = await this.#file.stat();
+    if (size < this.#fileBytes) await this.#times?.dropFrom(size);
+    this.#fileBytes = size;
   }
 
   async #openFile(from: number): Promise<void> {
@@ -101,6 +136,9 @@ export class RotatedLog {
       }
       const { size } = await this.#file.stat();
       this.#position = { index, sizeBytes: size };
+      this.#fileBytes = size;
+      const sizes = { sizeBytes: size, maxBytes: this.#options.maxFileBytes };
+      this.#times = await LogTimeWriter.open(this.#timesPathOf(index), sizes).catch(() => undefined);
       await this.#removeOld(index);
       return;
     }
@@ -110,12 +148,16 @@ export class RotatedLog {
   async #removeOld(newest: number): Promise<void> {
     const { maxFiles } = this.#options;
     if (newest < maxFiles) return;
-    for (const { index } of await this.#files())
-      if (index <= newest - maxFiles) await this.#dir.remove(this.#pathOf(index)).catch(() => {});
+    const old = (await this.#files()).map(({ index }) => index).filter((index) => index <= newest - maxFiles);
+    // A task may have deleted the log file that is due, but not its times.
+    for (const index of new Set([...old, newest - maxFiles])) {
+      await this.#dir.remove(this.#pathOf(index)).catch(() => {});
+      await rm(this.#timesPathOf(index), { force: true });
+    }
   }
 
   async #files(): Promise<LogPosition[]> {
-    const prefix = `${this.#options.name}.`;
+    const prefix = `${this.#options.task}.${this.#options.type}.`;
     return (await this.#dir.list(this.#path))
       .filter(({ name, kind }) => kind === 'file' && name.startsWith(prefix))
       .filter(({ name }) => /^\d+$/.test(name.slice(prefix.length)))
@@ -124,7 +166,11 @@ export class RotatedLog {
   }
 
   #pathOf(index: number): string {
-    return `${this.#path}/${this.#options.name}.${index}`;
+    return `${this.#path}/${this.#options.task}.${this.#options.type}.${index}`;
+  }
+
+  #timesPathOf(index: number): string {
+    return logTimesPath(this.#options.stateDir, this.#options.type, index);
   }
 }
 

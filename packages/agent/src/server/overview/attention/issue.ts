@@ -37,6 +37,7 @@ export interface Issue {
   readonly why: string;
   readonly next: string;
   readonly command?: string;
+  readonly lastLines?: NonNullable<AttentionItem['LastLines']>;
   readonly sinceMs: number;
   /** The expiration or deadline, if there is one. */
   readonly untilMs?: number;
@@ -118,6 +119,7 @@ export function toAttentionItem(issue: Issue): AttentionItem {
     Why: issue.why,
     Next: issue.next,
     Command: issue.command ?? '',
+    ...(issue.lastLines && { LastLines: issue.lastLines }),
     Since: iso(issue.sinceMs),
     Until: iso(issue.untilMs),
     Count: issue.count ?? 1,

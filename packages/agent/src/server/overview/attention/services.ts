@@ -67,13 +67,27 @@ const logsCommand = (job: Job, task: string): string =>
     ? composeCommand(job, `logs -tail=100 ${shellQuote(task)}`)
     : jobCommand(`alloc logs -stderr -task=${shellQuote(task)} -job`, job);
 
-/** Returns the first step after a failure. A task that was killed or never ran has logged nothing about that. */
-function adviceFor(
+/** Returns the advice to read what a task wrote up to its crash. It may have been restarted or replaced since. */
+function lastLinesAdvice(
   job: Job,
-  { task, isStartFailure, memoryLimitMb }: TaskFailure,
-): Pick<Issue, 'next' | 'command'> {
-  if (memoryLimitMb === undefined && !isStartFailure)
-    return { next: 'check its logs', command: logsCommand(job, task) };
+  { task, atMs }: TaskFailure,
+): Pick<Issue, 'next' | 'command' | 'lastLines'> {
+  // The last output can be stored a moment after the exit.
+  const until = new Date(Math.ceil(atMs / 1_000 + 0.5) * 1_000).toISOString().replace('.000', '');
+  const command = isProjectJob(job)
+    ? composeCommand(job, `logs -tail=100 -until=${until} ${shellQuote(task)}`)
+    : jobCommand(`job logs -task=${shellQuote(task)} -limit=100 -until=${until}`, job);
+  return {
+    next: 'check its logs',
+    command: logsCommand(job, task),
+    lastLines: { Task: task, Until: until, Command: command },
+  };
+}
+
+/** Returns the first step after a failure. A task that was killed or never ran has logged nothing about that. */
+function adviceFor(job: Job, failure: TaskFailure): Pick<Issue, 'next' | 'command' | 'lastLines'> {
+  const { isStartFailure, memoryLimitMb } = failure;
+  if (memoryLimitMb === undefined && !isStartFailure) return lastLinesAdvice(job, failure);
   const command = statusCommand(job);
   if (memoryLimitMb === undefined) return { next: 'fix the error', command };
 

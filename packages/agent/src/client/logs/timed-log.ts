@@ -1,0 +1,137 @@
+// SPDX-License-Identifier: MPL-2.0
+// Selects the part of a task's log that a reader wants by bytes, lines and time, and adds the times to its chunks.
+
+import { logTimeAt } from '#supervisor';
+import { findPosition } from '../files/log-files.ts';
+import type { LogChunk } from '../files/log-reader.ts';
+import { LineTimes, linesBackward } from './line-times.ts';
+import { type AllocLogs, chunksBackward, type LogStream, readLogRange } from './stream-files.ts';
+
+/** Maximum number of bytes that are skipped to begin a log at the start of a line. */
+const maxAlignmentBytes = 64 * 1024;
+
+/** Which end of a task's output a reader wants. All limits apply. */
+export interface LogRange {
+  readonly task: string;
+  readonly type: string;
+  /** Number of bytes of this stream. */
+  readonly bytes: number;
+  /** Number of lines of the task's stdout and stderr together, up to `untilUs`. */
+  readonly lines: number;
+  readonly sinceUs: number;
+  readonly untilUs: number;
+}
+
+/** An offset in the log file with an index. */
+interface Place {
+  readonly index: number;
+  readonly offset: number;
+}
+
+/** Where reading a log begins. `isCut` says that the limit of bytes has left out lines that the other limits select. */
+export type LogStart = Place & { readonly isCut: boolean };
+
+const isBefore = (a: Place, b: Place): boolean => (a.index - b.index || a.offset - b.offset) < 0;
+
+/** Finds the first line of a task's stream that a range selects. */
+export async function findLogStart(logs: AllocLogs, range: LogRange, signal: AbortSignal): Promise<LogStart> {
+  const streams = logs.streams.filter(({ task }) => task === range.task);
+  const own = streams.find(({ type }) => type === range.type);
+  if (!own) return { index: 0, offset: 0, isCut: false };
+  const first = { index: own.files[0]?.index ?? 0, offset: 0 };
+  const selected =
+    range.lines < Infinity
+      ? await startOfTail(logs, { own, streams, range, signal })
+      : range.sinceUs > 0
+        ? await startOfTail(logs, { own, streams: [own], range, signal })
+        : first;
+  const limit = await startOfBytes(logs, own, range.bytes);
+  return isBefore(selected, limit) ? { ...limit, isCut: true } : { ...selected, isCut: false };
+}
+
+/** Returns the start of the first line within a stream's last bytes. */
+async function startOfBytes({ directory }: AllocLogs, { files }: LogStream, bytes: number): Promise<Place> {
+  const sized = files.map((file) => ({ ...file, sizeBytes: file.end }));
+  const { file: { index } = { index: 0 }, offset = 0 } = findPosition(sized, 'end', bytes) ?? {};
+  const file = files.find((each) => each.index === index);
+  if (!file || offset === 0) return { index, offset };
+  const to = Math.min(file.end - 1, offset + maxAlignmentBytes);
+  const skipped = (await readLogRange(directory, file, [offset - 1, to])).indexOf(0x0a);
+  return { index, offset: offset + Math.max(0, skipped) };
+}
+
+interface Tail {
+  readonly own: LogStream;
+  /** The streams whose lines count. */
+  readonly streams: readonly LogStream[];
+  readonly range: LogRange;
+  readonly signal: AbortSignal;
+}
+
+/** Takes the newest line of the streams until the range is complete, and returns how far back that got in `own`. */
+async function startOfTail(logs: AllocLogs, { own, streams, range, signal }: Tail): Promise<Place> {
+  const newest = own.files.at(-1);
+  let start: Place = { index: newest?.index ?? 0, offset: newest?.end ?? 0 };
+  const readers = streams.map((stream) => ({
+    stream,
+    chunks: timedLinesBackward(logs, stream),
+    lines: [] as TimedPlace[],
+  }));
+  for (let left = range.lines; left > 0; ) {
+    let next: (typeof readers)[number] | undefined;
+    for (const reader of readers) {
+      if (reader.lines.length === 0) {
+        signal.throwIfAborted();
+        reader.lines = (await reader.chunks.next()).value ?? [];
+      }
+      if ((reader.lines.at(-1)?.timeUs ?? -1) >= (next?.lines.at(-1)?.timeUs ?? 0)) next = reader;
+    }
+    const line = next?.lines.pop();
+    if (!line || line.timeUs < range.sinceUs) break;
+    if (next?.stream === own) start = line;
+    if (line.timeUs <= range.untilUs) left -= 1;
+  }
+  return { index: start.index, offset: start.offset };
+}
+
+type TimedPlace = Place & { readonly timeUs: number };
+
+/** Yields the starts and times of a stream's lines in chunks. The newest chunk is first, with its newest line last. */
+async function* timedLinesBackward(
+  logs: AllocLogs,
+  stream: LogStream,
+): AsyncGenerator<TimedPlace[], undefined> {
+  for (const file of stream.files.toReversed()) {
+    const lineTimes = new LineTimes(logs, stream, file);
+    for await (const chunk of chunksBackward(logs.directory, file)) {
+      const times = await lineTimes.of(chunk);
+      const offsets = [...linesBackward(chunk.bytes)].map(({ start }) => chunk.from + start).reverse();
+      yield offsets.map((offset) => ({ index: file.index, offset, timeUs: logTimeAt(times, offset) ?? 0 }));
+    }
+  }
+}
+
+/** Finds the times in the chunks of one stream that is read forward, also into output that is newer than `logs`. */
+export class ChunkTimes {
+  readonly #logs: AllocLogs;
+  readonly #stream: LogStream;
+  #current: { readonly index: number; readonly times: LineTimes } | undefined;
+
+  constructor(logs: AllocLogs, { task, type }: Pick<LogRange, 'task' | 'type'>) {
+    this.#logs = logs;
+    const stream = logs.streams.find((each) => each.task === task && each.type === type);
+    this.#stream = stream ?? { task, type, files: [] };
+  }
+
+  /** Returns pairs of an offset in the chunk and Unix microseconds, as one list. */
+  async of({ data, index, offset: end }: LogChunk, nowMs: number): Promise<number[]> {
+    if (this.#current?.index !== index) {
+      const listed = this.#stream.files.find((file) => file.index === index);
+      const file = listed ?? { name: '', index, start: 0, end: 0, modifiedMs: nowMs };
+      this.#current = { index, times: new LineTimes(this.#logs, this.#stream, file) };
+    }
+    const from = end - data.length;
+    const times = await this.#current.times.of({ from, bytes: data }, nowMs);
+    return times.flatMap(({ offset, timeUs }) => [Math.max(0, offset - from), timeUs]);
+  }
+}

@@ -96,7 +96,7 @@ export class LogArchive {
     const files = streams.flatMap((stream) => stream.files);
     if (files.length === 0) return;
     const text = JSON.stringify({ ...logs, streams });
-    const times = [];
+    const times: { path: string; name: string; start: number; bytes: number }[] = [];
     for (const stream of streams)
       for (const each of stream.files) {
         const path = timesPath(stream, each);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import assert from 'node:assert/strict';
+import { Readable } from 'node:stream';
 import { test } from 'node:test';
 import type { JobLogLine } from '@serai/api';
 import { systemClock, timestampInLogLine } from '#base';
@@ -46,7 +47,7 @@ test('lines are merged by the time of their first byte, whatever they say, and w
   );
   void log.add(source('c', new Error('No path to node')));
   void log.add({ ...source('d', output('five\nlate\n', 0, 5_999, 5, 6_000)), untilMs: 5 });
-  const merged = Array.fromAsync(log.lines(() => false));
+  const merged = Readable.from(log.lines(() => false)).toArray();
   await clock.advance(3_000);
   const found: JobLogLine[] = (await merged).flat();
   assert.deepEqual(

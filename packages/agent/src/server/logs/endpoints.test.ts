@@ -23,7 +23,7 @@ test('a log search merges the newest lines of all nodes, and reports an unrespon
           Time: new Date(at * 1000).toISOString(),
           Text: `${at}`,
           Node: 'other',
-          Cursor: formatLogCursor({ timeMs: at * 1000, streamId: Name.repeat(16), fileIndex: 0, offset: 0 }),
+          Cursor: formatLogCursor({ timeUs: at * 1e6, streamId: Name.repeat(13), fileIndex: 0, offset: 0 }),
         }),
       );
       if (Text === 'slow') {

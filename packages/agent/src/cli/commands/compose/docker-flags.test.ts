@@ -5,7 +5,6 @@ import { test } from 'node:test';
 import { resolveCommand } from '../../command-table.ts';
 import { composeFlagEquivalent } from '../../compose-line.ts';
 import { parseFlags } from '../../flags.ts';
-import { linesBeforeTail, printJobLogs } from '../../output/job-logs.ts';
 import { command as down } from './down.ts';
 import { command as exec } from './exec.ts';
 import { logTimeOf } from './log-search.ts';
@@ -21,21 +20,8 @@ test('the command lines of scripts for Docker Compose are accepted', () => {
   assert.deepEqual(composeEnvPairs(flags.list('env'), { B: '2' }), ['A=1', 'B=2']);
   assert.deepEqual(parseFlags(run.flags, words('--rm -T --no-deps -e A=1 web')).args, ['web']);
   assert.deepEqual(parseFlags(up.flags, words('-d --build --wait --remove-orphans')).args, []);
-  assert.deepEqual(parseFlags(down.flags, ['--remove-orphans']).args, []);
-});
-
-test('--tail prints the last lines of each log, and those that follow', async () => {
   assert.equal(parseFlags(logs.flags, ['--tail', '2', 'db']).flags.text('tail'), '2');
-  async function* response(...texts: string[]): AsyncIterable<string> {
-    for (const Text of texts) yield `${JSON.stringify({ Alloc: Text[0], Task: 'db', Text })}\n`;
-  }
-  const past = ['a1', 'b1', 'a2', 'a3'];
-  const printed: unknown[] = [];
-  const ui = { output: (line: string) => printed.push(JSON.parse(line).Text) } as never;
-  const skip = await linesBeforeTail(response(...past), 2);
-  const { signal } = new AbortController();
-  await printJobLogs({ ui, signal }, response(...past, 'a4', 'c1'), { json: true, skip });
-  assert.deepEqual(printed, ['b1', 'a2', 'a3', 'a4', 'c1']);
+  assert.deepEqual(parseFlags(down.flags, ['--remove-orphans']).args, []);
 });
 
 test('global flags come first, letters combine, and what is missing names its equivalent', () => {

@@ -5,7 +5,7 @@ import type { LogSearchLine } from '@serai/api';
 
 /** Maximum number of lines that one search in a job's logs returns. */
 export const maxLogSearchLines = 5_000;
-/** Maximum number of allocations that a search in a job's logs can leave out. */
+/** Maximum number of allocations that a search in a job's logs can select or leave out. */
 export const maxExceptedAllocs = 500;
 /** Maximum number of characters of log text that one search in a job's logs returns. Older lines are left out. */
 const maxLogSearchChars = 1_000_000;

@@ -31,8 +31,8 @@ export const AttentionItem = struct('AttentionItem', {
   Next: str,
   /** The recommended action as a command, or '' if there is none. */
   Command: str,
-  /** After a crash: the task, the time up to which a log search finds its last lines, and the command that prints them. */
-  LastLines: opt(ptr(struct('CrashLines', { Task: str, Until: str, Command: str }))),
+  /** After a crash: the instance, the time up to which a log search finds its last lines, and the command that prints them. */
+  LastLines: opt(ptr(struct('CrashLines', { Alloc: str, Task: str, Until: str, Command: str }))),
   Since: time,
   /** When something expires or is due. The zero time means never. */
   Until: time,

@@ -126,8 +126,11 @@ export const TimedLogFrame = struct('TimedLogFrame', {
   ...StreamFrame.fields,
   /** Pairs of an offset in `Data` and the Unix microseconds that apply from there on. */
   Times: opt(list(int)),
-  /** Set in the first frame if older lines are left out because of the limit of bytes. */
-  IsCut: opt(bool),
+  /**
+   * Set in frames without data. `start` is the first, and has the position of the first line. `cut` is the same if the
+   * limit of bytes leaves out older lines. `end` is the last.
+   */
+  Mark: opt(str),
 });
 export interface TimedLogFrame extends Static<typeof TimedLogFrame> {}
 

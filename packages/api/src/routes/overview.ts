@@ -154,7 +154,8 @@ export const overviewRoutes = routeGroup('overview', {
       group: text,
       task: text,
       type: text,
-      /** Prefixes of the IDs of allocations that are not searched. */
+      /** Prefixes of the IDs of the only allocations that are searched, and of those that are not. */
+      alloc: texts,
       except: texts,
       limit: wholeOr(1_000),
     },
@@ -173,6 +174,8 @@ export const overviewRoutes = routeGroup('overview', {
       type: text,
       alloc: texts,
       follow: flag,
+      /** Selects several tasks, if `task` is empty. */
+      tasks: texts,
       /** Further jobs of the namespace whose logs are merged in, such as runs of scheduled services. */
       run: texts,
       bytes: wholeOr(20_000),

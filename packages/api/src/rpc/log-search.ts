@@ -18,7 +18,8 @@ const search = {
   UntilMs: int,
   Cursor: str,
   Limit: int,
-  /** Prefixes of the IDs of allocations that are not searched. */
+  /** Prefixes of the IDs of the only allocations that are searched, and of those that are not. */
+  Allocs: opt(list(str)),
   Except: opt(list(str)),
   ...queryOptions,
 };

@@ -70,8 +70,9 @@ export const linkTo = {
   /** The lines that a task wrote before it crashed. */
   lastLines: (
     { ID, Namespace }: { readonly ID: string; readonly Namespace: string },
-    { Task, Until }: { readonly Task: string; readonly Until: string },
-  ): string => to('logs/search', { job: ID, namespace: Namespace, task: Task, until: Until }),
+    { Alloc, Task, Until }: Readonly<Record<'Alloc' | 'Task' | 'Until', string>>,
+  ): string =>
+    to('logs/search', { job: ID, namespace: Namespace, alloc: Alloc.slice(0, 8), task: Task, until: Until }),
   evaluation: (id: string): string => to('evaluations', { id }),
 } as const;
 

@@ -53,13 +53,23 @@ export const logStrings = {
 export const logSearchStrings = {
   title: pageTitles.logSearch,
   open: 'Search older logs',
-  fields: { job: 'Job', namespace: 'Namespace', task: 'Task', text: 'Text', since: 'Since', until: 'Until' },
+  fields: {
+    job: 'Job',
+    namespace: 'Namespace',
+    alloc: 'Allocation',
+    task: 'Task',
+    text: 'Text',
+    since: 'Since',
+    until: 'Until',
+  },
   timeHint: '2h, 7d, or 2026-01-31T08:00:00Z',
   search: 'Search',
   noMatch: logStrings.noMatch,
   truncated: 'Older lines match too.',
   unfinished: 'The search ran out of time before it reached older lines.',
   older: 'Show older lines',
+  olderPage: 'These are older lines.',
+  newest: 'Show the newest',
   missing: (count: number): string =>
     `Lines may be missing: ${pluralize(count, 'node')} could not be fully searched`,
 } as const;

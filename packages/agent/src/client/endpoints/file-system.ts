@@ -161,7 +161,11 @@ export class FileSystemEndpoint {
     signal: AbortSignal,
   ): Promise<void> {
     const { index, offset, isCut } = await findLogStart(logs, range, signal);
-    if (isCut) await writer.write({ isCut });
+    await writer.write({
+      mark: isCut ? 'cut' : 'start',
+      file: `${range.task}.${range.type}.${index}`,
+      offset,
+    });
     const times = new ChunkTimes(logs, range);
     const beat = this.#heartbeat(writer);
     let isCaughtUp = false;
@@ -170,6 +174,7 @@ export class FileSystemEndpoint {
       else await (isCaughtUp ? beat() : writer.heartbeat());
       isCaughtUp ||= !chunk;
     }
+    if (!signal.aborted) await writer.write({ mark: 'end' });
   }
 
   async #snapshot(

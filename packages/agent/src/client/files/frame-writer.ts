@@ -9,9 +9,9 @@ export interface FrameFields {
   readonly file?: string;
   readonly offset?: number;
   readonly event?: 'file deleted' | 'file truncated';
-  /** The `Times` and `IsCut` of a `TimedLogFrame`. */
+  /** The `Times` and `Mark` of a `TimedLogFrame`. */
   readonly times?: readonly number[];
-  readonly isCut?: boolean;
+  readonly mark?: 'start' | 'cut' | 'end';
 }
 
 /** Writes file chunks and heartbeats to a file system stream, as raw bytes or JSON frames. */
@@ -36,7 +36,7 @@ export class FrameWriter {
       ...(frame.file ? { File: frame.file } : {}),
       ...(frame.event ? { FileEvent: frame.event } : {}),
       ...(frame.times ? { Times: frame.times } : {}),
-      ...(frame.isCut ? { IsCut: true } : {}),
+      ...(frame.mark ? { Mark: frame.mark } : {}),
     };
     await this.#stream.send({ Error: null, Payload: Buffer.from(JSON.stringify(json)) });
   }

@@ -129,7 +129,7 @@ export class TaskLogs {
   }
 
   async #scans(search: LogSearch): Promise<LogScan[]> {
-    const { Namespace, JobID, NamespaceCreateIndex } = search.query;
+    const { Namespace, JobID, NamespaceCreateIndex, Allocs, Except } = search.query;
     const current = this.#deps
       .runners()
       .filter(
@@ -150,7 +150,10 @@ export class TaskLogs {
           return logs && logs.createIndex >= NamespaceCreateIndex ? logs : undefined;
         }),
       ),
-    ].filter(({ allocId }) => !search.query.Except?.some((prefix) => allocId.startsWith(prefix)));
+    ].filter(({ allocId }) => {
+      const isNamed = (prefix: string): boolean => allocId.startsWith(prefix);
+      return (!Allocs?.length || Allocs.some(isNamed)) && !Except?.some(isNamed);
+    });
   }
 
   async #startShipper(name: string, options: LogSinkOptions): Promise<void> {

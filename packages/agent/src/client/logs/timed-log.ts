@@ -1,11 +1,18 @@
 // SPDX-License-Identifier: MPL-2.0
 // Selects the part of a task's log that a reader wants by bytes, lines and time, and adds the times to its chunks.
 
-import { logTimeAt } from '#supervisor';
+import { LogTimeReader, logTimeAt } from '#supervisor';
 import { findPosition } from '../files/log-files.ts';
 import type { LogChunk } from '../files/log-reader.ts';
 import { LineTimes, linesBackward } from './line-times.ts';
-import { type AllocLogs, chunksBackward, type LogStream, readLogRange } from './stream-files.ts';
+import {
+  type AllocLogs,
+  backwardChunkBytes,
+  chunksBackward,
+  type LogStream,
+  readLogRange,
+  type StreamFile,
+} from './stream-files.ts';
 
 /** Maximum number of bytes that are skipped to begin a log at the start of a line. */
 const maxAlignmentBytes = 64 * 1024;
@@ -39,25 +46,43 @@ export async function findLogStart(logs: AllocLogs, range: LogRange, signal: Abo
   const own = streams.find(({ type }) => type === range.type);
   if (!own) return { index: 0, offset: 0, isCut: false };
   const first = { index: own.files[0]?.index ?? 0, offset: 0 };
+  const since = range.sinceUs > 0 ? await startOfTime(logs, own, range.sinceUs) : first;
   const selected =
     range.lines < Infinity
       ? await startOfTail(logs, { own, streams, range, signal })
-      : range.sinceUs > 0
-        ? await startOfTail(logs, { own, streams: [own], range, signal })
-        : first;
+      : (since ?? (await startOfTail(logs, { own, streams: [own], range, signal })));
   const limit = await startOfBytes(logs, own, range.bytes);
   return isBefore(selected, limit) ? { ...limit, isCut: true } : { ...selected, isCut: false };
 }
 
+/** Returns the first line from a time on, or undefined if it may be in output without recorded times. */
+async function startOfTime(logs: AllocLogs, stream: LogStream, sinceUs: number): Promise<Place | undefined> {
+  let start: Place | undefined;
+  for (const file of stream.files.toReversed()) {
+    const reader = new LogTimeReader(logs.timesPath(stream, file));
+    const { index, record } = await reader.firstFailing(({ timeUs }) => timeUs < sinceUs);
+    if (index > 0) return await lineStartFrom(logs, file, record?.offset ?? file.end);
+    if (file.end > 0 && record?.offset !== 0) return undefined;
+    start = { index: file.index, offset: 0 };
+  }
+  return start;
+}
+
+/** Returns the start of the first line of a file that begins at or after an offset. */
+async function lineStartFrom({ directory }: AllocLogs, file: StreamFile, offset: number): Promise<Place> {
+  const { index, end } = file;
+  if (offset === 0 || offset >= end) return { index, offset };
+  const to = Math.min(end - 1, offset + maxAlignmentBytes);
+  const skipped = (await readLogRange(directory, file, [offset - 1, to])).indexOf(0x0a);
+  return { index, offset: offset + Math.max(0, skipped) };
+}
+
 /** Returns the start of the first line within a stream's last bytes. */
-async function startOfBytes({ directory }: AllocLogs, { files }: LogStream, bytes: number): Promise<Place> {
+async function startOfBytes(logs: AllocLogs, { files }: LogStream, bytes: number): Promise<Place> {
   const sized = files.map((file) => ({ ...file, sizeBytes: file.end }));
   const { file: { index } = { index: 0 }, offset = 0 } = findPosition(sized, 'end', bytes) ?? {};
   const file = files.find((each) => each.index === index);
-  if (!file || offset === 0) return { index, offset };
-  const to = Math.min(file.end - 1, offset + maxAlignmentBytes);
-  const skipped = (await readLogRange(directory, file, [offset - 1, to])).indexOf(0x0a);
-  return { index, offset: offset + Math.max(0, skipped) };
+  return file ? await lineStartFrom(logs, file, offset) : { index, offset };
 }
 
 interface Tail {
@@ -74,7 +99,7 @@ async function startOfTail(logs: AllocLogs, { own, streams, range, signal }: Tai
   let start: Place = { index: newest?.index ?? 0, offset: newest?.end ?? 0 };
   const readers = streams.map((stream) => ({
     stream,
-    chunks: timedLinesBackward(logs, stream),
+    chunks: timedLinesBackward(logs, stream, range.untilUs),
     lines: [] as TimedPlace[],
   }));
   for (let left = range.lines; left > 0; ) {
@@ -100,10 +125,13 @@ type TimedPlace = Place & { readonly timeUs: number };
 async function* timedLinesBackward(
   logs: AllocLogs,
   stream: LogStream,
+  untilUs: number,
 ): AsyncGenerator<TimedPlace[], undefined> {
   for (const file of stream.files.toReversed()) {
     const lineTimes = new LineTimes(logs, stream, file);
-    for await (const chunk of chunksBackward(logs.directory, file)) {
+    // One more chunk has the first line that is too new.
+    const end = Math.min(file.end, (await lineTimes.offsetAfter(untilUs)) + backwardChunkBytes);
+    for await (const chunk of chunksBackward(logs.directory, { ...file, end })) {
       const times = await lineTimes.of(chunk);
       const offsets = [...linesBackward(chunk.bytes)].map(({ start }) => chunk.from + start).reverse();
       yield offsets.map((offset) => ({ index: file.index, offset, timeUs: logTimeAt(times, offset) ?? 0 }));

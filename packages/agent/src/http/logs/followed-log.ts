@@ -9,6 +9,8 @@ import type { LogPiece } from './source-lines.ts';
 export const followBackoff = { minMs: 1_000, maxMs: 10_000 } as const;
 /** Number of bytes at the end of a log in which the position before an interruption is looked for. */
 const resumeWindowBytes = 1024 * 1024;
+/** Number of bytes that are read from the end of a log instead of the lines that its node can't select. */
+const unselectedBytes = 20_000;
 
 /** Whether repeating a request that has failed with this error is useless. */
 export const isLastingFailure = (error: unknown): boolean =>
@@ -19,41 +21,29 @@ interface FollowedLog {
   readonly open: (bytes: number | undefined) => AsyncIterable<TimedLogFrame>;
   /** Whether the log is followed, and its allocation may still write output. */
   readonly isLive: () => boolean;
+  /** Whether the reader wants only some lines, by their number or time. */
+  readonly isSelective: boolean;
 }
 
 const interruption = (reason: string): LogPiece => ({ kind: 'notice', text: logInterruptedPrefix + reason });
 
 /** Yields each byte of a task's log once, until the log is no longer live. */
 export async function* followLog(
-  { open, isLive }: FollowedLog,
+  log: FollowedLog,
   clock: Clock,
   signal: AbortSignal,
 ): AsyncGenerator<LogPiece> {
   const position = new ReadPosition();
   for (let failures = 0; ; ) {
     // An allocation that has ended during an interruption gets one more attempt, for its last lines.
-    const wasLive = isLive();
+    const wasLive = log.isLive();
     try {
-      const isResumed = position.rewind();
-      for await (const frame of open(isResumed ? resumeWindowBytes : undefined)) {
+      for await (const piece of readOnce(log, position)) {
         failures = 0;
-        if (frame.IsCut) {
-          if (!isResumed) yield { kind: 'cut' };
-          continue;
-        }
-        const data = Buffer.from(frame.Data ?? '', 'base64');
-        const { known, isAfterGap } = position.advance(frame, data.length);
-        if (isAfterGap) yield interruption('lines are missing; search them with -since');
-        if (data.length === 0) yield { kind: 'caught-up' };
-        else if (known < data.length) {
-          const times = (frame.Times ?? []).map((each, at) =>
-            at % 2 === 0 ? Math.max(0, each - known) : each,
-          );
-          yield { kind: 'output', data: data.subarray(known), times };
-        }
+        yield piece;
       }
       // An agent that stops may close its streams without an error.
-      if (!isLive()) return;
+      if (!log.isLive()) return;
     } catch (error) {
       if (signal.aborted || !wasLive || isLastingFailure(error)) throw error;
       if (failures++ === 0) yield interruption(`${AppError.from(error).message}; reconnecting`);
@@ -62,11 +52,48 @@ export async function* followLog(
   }
 }
 
+/** Opens a log, and yields what is new in it. @throws AppError `unavailable` if it breaks off */
+async function* readOnce(
+  { open, isSelective }: FollowedLog,
+  position: ReadPosition,
+): AsyncGenerator<LogPiece> {
+  const isResumed = position.rewind();
+  let state: 'unknown' | 'started' | 'ended' = 'unknown';
+  for await (const frame of open(isResumed ? resumeWindowBytes : undefined)) {
+    if (frame.Mark === 'end') state = 'ended';
+    else if (frame.Mark) {
+      state = 'started';
+      position.start(frame);
+      if (frame.Mark === 'cut' && !isResumed) yield { kind: 'cut' };
+    } else if (state === 'unknown' && isSelective && !isResumed) {
+      const reason = 'its node runs Nomad or an older Serai, which cannot select lines';
+      yield interruption(`${reason}; these are the last ${unselectedBytes} bytes`);
+      for await (const each of open(unselectedBytes)) yield* piecesOf(each, position);
+      return;
+    } else yield* piecesOf(frame, position);
+  }
+  if (state === 'started') throw new AppError('unavailable', 'the node has closed the stream before its end');
+}
+
+function* piecesOf(frame: TimedLogFrame, position: ReadPosition): Generator<LogPiece> {
+  const data = Buffer.from(frame.Data ?? '', 'base64');
+  const { known, isAfterGap } = position.advance(frame, data.length);
+  if (isAfterGap) yield interruption('lines are missing; search them with -since');
+  if (data.length === 0) yield { kind: 'caught-up' };
+  else if (known < data.length) {
+    const times = (frame.Times ?? []).map((each, at) => (at % 2 === 0 ? Math.max(0, each - known) : each));
+    yield { kind: 'output', data: data.subarray(known), times };
+  }
+}
+
+const fileIndexOf = (file: string): number => Number(file.slice(file.lastIndexOf('.') + 1));
+
 /** The end of what was read of a rotated log. */
 class ReadPosition {
   #end: { readonly index: number; readonly offset: number } | undefined;
   /** Set while a reopened log has not passed `#end`. It is `repeating` once it has sent known bytes. */
   #resuming: 'opened' | 'repeating' | undefined;
+  #hasRead = false;
 
   /** Prepares for frames that repeat earlier ones. Returns false if there were none. */
   rewind(): boolean {
@@ -74,10 +101,18 @@ class ReadPosition {
     return this.#end !== undefined;
   }
 
+  /** Takes note of where a log is read from. */
+  start({ File = '', Offset: offset = 0 }: TimedLogFrame): void {
+    const index = fileIndexOf(File);
+    this.#end ??= { index, offset };
+    if (this.#resuming && (index - this.#end.index || offset - this.#end.offset) <= 0)
+      this.#resuming = 'repeating';
+  }
+
   /** Returns how many of a frame's bytes were read before. Its `Offset` is that of its end. */
   advance({ File = '', Offset = 0 }: TimedLogFrame, length: number): { known: number; isAfterGap: boolean } {
     const end = this.#end ?? { index: 0, offset: 0 };
-    const index = Number(File.slice(File.lastIndexOf('.') + 1));
+    const index = fileIndexOf(File);
     const from = Offset - length;
     const isHeartbeat = length === 0;
     if (isHeartbeat) {
@@ -90,7 +125,9 @@ class ReadPosition {
       return { known: length, isAfterGap: false };
     }
     const overlaps = this.#resuming !== undefined && index === end.index && from <= end.offset;
-    const isAfterGap = this.#resuming === 'opened' && !overlaps;
+    // Rotation can also overtake a slow reader.
+    const isAfterGap = (this.#resuming === 'opened' && !overlaps) || (this.#hasRead && index > end.index + 1);
+    this.#hasRead = true;
     this.#resuming = undefined;
     this.#end = { index, offset: Offset };
     return { known: overlaps ? end.offset - from : 0, isAfterGap };

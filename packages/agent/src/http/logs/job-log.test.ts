@@ -69,12 +69,19 @@ test('new lines that arrive a moment apart are put in order, and a silent node h
   void log.add(source('a', caughtUp, () => clock.sleep(10_000), output('second\n', 0, 2), forever));
   void log.add(source('b', caughtUp, () => clock.sleep(10_050), output('first\n', 0, 1), forever));
   void log.add(source('hung', forever));
+  const dots = Array.from({ length: 20 }, () => [() => clock.sleep(50), output('.', 0, 3)]).flat();
+  void log.add(source('progress', caughtUp, () => clock.sleep(9_900), ...dots, forever));
   const texts: string[] = [];
   void (async () => {
-    for await (const batch of log.lines(() => true)) texts.push(...batch.map(({ Text }) => Text));
+    for await (const batch of log.lines(() => true))
+      texts.push(...batch.map(({ Text, Error: error }) => error || Text));
   })();
   for (let step = 0; step < 206; step++) await clock.advance(50);
-  assert.deepEqual(texts, ['first', 'second']);
+  assert.deepEqual(texts, [
+    'first',
+    'second',
+    'log interrupted: its node is slow to respond, so its lines come late',
+  ]);
 });
 
 test('lines are reassembled from chunks, wherever the chunks are split', () => {

@@ -72,6 +72,7 @@ export class JobLog {
       const dueMsOf = dueTimes(this.#sources);
       if (!source?.next) break;
       if (dueMsOf(source.next) > nowMs) return { batch, dueMs: dueMsOf(source.next) };
+      for (const each of this.#sources) if (!each.next && !each.isCaughtUp) each.reportLate();
       do {
         chars += source.next.chars;
         batch.push(source.shift());

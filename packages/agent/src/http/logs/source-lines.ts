@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 // Reads one task's log stream into a queue of lines with their times.
 
-import type { JobLogLine } from '@serai/api';
+import { type JobLogLine, logInterruptedPrefix } from '@serai/api';
 import { AppError, type Clock, type Timer } from '#base';
 import { LineSplitter } from './line-splitter.ts';
 
-/** Milliseconds without output after which text without a newline, such as a prompt, is sent as a line. */
+/** Milliseconds after which text without a newline, such as a prompt, is sent as a line. */
 const partialLineMs = 1_000;
 /** Number of characters that a line counts for besides its text. */
 const lineOverheadChars = 100;
@@ -88,22 +88,26 @@ export class SourceLines {
   /** Reads the stream to its end, and awaits `room` after each piece of output. Never rejects. */
   async read(room: () => Promise<void>): Promise<void> {
     let idle: Timer | undefined;
+    const flush = (): void => {
+      idle = undefined;
+      this.#flush();
+    };
     try {
       for await (const piece of this.#source.open()) {
         if (piece.kind === 'cut') this.#isCut = true;
         else if (piece.kind === 'notice') this.#report(piece.text);
         else if (piece.kind === 'caught-up') this.#catchUp();
         else {
-          idle?.cancel();
+          const before = this.chars;
           this.#split(piece.data, piece.times);
           if (this.#isPastEnd) break;
-          this.#changed();
-          // While reading is paused, the node can't send more.
-          this.#heardMs = Infinity;
-          await room();
-          this.#heardMs = this.#clock.monotonicMs();
-          this.#changed();
-          if (this.#splitter.hasPartialLine) idle = this.#clock.after(partialLineMs, () => this.#flush());
+          // A progress bar adds to its line all the time, which must hold back neither that line nor others.
+          if (this.chars > before || !this.isCaughtUp) {
+            idle?.cancel();
+            idle = undefined;
+            await this.#pause(room);
+          }
+          if (this.#splitter.hasPartialLine) idle ??= this.#clock.after(partialLineMs, flush);
         }
       }
       this.#put(this.#splitter.end());
@@ -114,6 +118,20 @@ export class SourceLines {
       this.hasEnded = true;
       this.#changed();
     }
+  }
+
+  /** Says that the merged log goes on without waiting for this source. */
+  reportLate(): void {
+    this.#report(`${logInterruptedPrefix}its node is slow to respond, so its lines come late`);
+  }
+
+  async #pause(room: () => Promise<void>): Promise<void> {
+    // While reading is paused, the node can't send more.
+    this.#heardMs = Infinity;
+    this.#changed();
+    await room();
+    this.#heardMs = this.#clock.monotonicMs();
+    this.#changed();
   }
 
   #catchUp(): void {

@@ -106,13 +106,17 @@ const frame = (file: number, from: number, data: string) => ({
   Offset: from + data.length,
   Data: btoa(data),
 });
-type Reply = readonly (ReturnType<typeof frame> | Error)[];
+type Reply = readonly ((ReturnType<typeof frame> & { readonly Mark?: string }) | Error)[];
 
 /**
  * Follows one allocation for a minute. Each request for its log gets the next of the `replies`, and each for its status
  * the next of the `statuses`, 20 seconds later. Returns the texts and errors of the response, and how it ended.
  */
-async function follow(statuses: readonly (string | Error)[], replies: readonly Reply[]): Promise<string[]> {
+async function follow(
+  statuses: readonly (string | Error)[],
+  replies: readonly Reply[],
+  query = {},
+): Promise<string[]> {
   const clock = new VirtualClock();
   const never = new Promise<never>(() => {});
   const left = { statuses: [...statuses], replies: [...replies] };
@@ -136,7 +140,7 @@ async function follow(statuses: readonly (string | Error)[], replies: readonly R
     }),
   };
   const call = {
-    query: { type: 'stdout', follow: true, bytes: 100 },
+    query: { type: 'stdout', follow: true, bytes: 100, ...query },
     params: { id: 'web' },
     signal: new AbortController().signal,
     read: () => ({}),
@@ -196,4 +200,27 @@ test('the watch for new allocations outlasts a lost leader, and fails the respon
   const statuses = ['', new Error('No cluster leader'), 'running'];
   assert.deepEqual(await follow(statuses, [[frame(0, 0, 'one\n')]]), ['one']);
   assert.deepEqual(await follow(['', new AppError('denied', 'Permission denied')], []), ['(failure)']);
+});
+
+const start = (file: number, from: number) => ({ ...frame(file, from, ''), Mark: 'start' });
+
+test('a tail that is resumed repeats no older lines, and a file that rotation has taken is reported', async () => {
+  const replies = [
+    [start(0, 4), new Error('down')],
+    [start(0, 0), frame(0, 0, 'old\nnew\n'), frame(2, 0, 'later\n')],
+  ];
+  const seen = await follow(['running'], replies, { tail: 0 });
+  assert.deepEqual(seen.slice(1, 4), [
+    'new',
+    'log interrupted: lines are missing; search them with -since',
+    'later',
+  ]);
+});
+
+test('a log that breaks off says so, as does a node that cannot select lines', async () => {
+  const [reason] = await follow(['complete'], [[start(0, 0)]], { follow: false, ended: true });
+  assert.match(reason ?? '', /closed the stream before its end/);
+  const old = [[frame(0, 0, 'all\n')], [frame(0, 4, 'last\n')]];
+  const seen = await follow(['running'], old, { follow: false, since: '1h' });
+  assert.match(seen.join('|'), /^log interrupted: its node runs Nomad.* last 20000 bytes\|last\|\(end\)$/);
 });

@@ -174,7 +174,8 @@ function sourcesOf(
   isLive: (allocId: string) => boolean,
 ): LogSource[] {
   const { call } = reading;
-  const { group = '', task = '', type = '', alloc: wanted = [], ended } = call.query;
+  const { group = '', task = '', tasks = [], type = '', alloc: wanted = [], ended } = call.query;
+  const wantedTasks = task === '' ? tasks : [task];
   const isWanted = (alloc: AllocListStub): boolean =>
     (group === '' || alloc.TaskGroup === group) &&
     (wanted.length === 0 || wanted.some((prefix) => alloc.ID.startsWith(prefix))) &&
@@ -195,7 +196,10 @@ function sourcesOf(
     .flatMap((alloc) =>
       Object.entries(alloc.TaskStates ?? {})
         // One that has not run yet has no output: it is looked at again when it has.
-        .filter(([name, state]) => (task === '' || name === task) && Date.parse(state.StartedAt) > 0)
+        .filter(
+          ([name, state]) =>
+            (wantedTasks.length === 0 || wantedTasks.includes(name)) && Date.parse(state.StartedAt) > 0,
+        )
         .flatMap(([Task, state]) =>
           (type === '' ? ['stdout', 'stderr'] : [type]).map((LogType): LogSource => {
             const of = {
@@ -231,7 +235,11 @@ function openLog(
       Offset: resumeBytes ?? call.query.bytes,
       Timed: resumeBytes === undefined ? range : { ...range, Tail: -1 },
     });
-  return followLog({ open, isLive }, call.services.clock, signal);
+  return followLog(
+    { open, isLive, isSelective: range.Tail >= 0 || range.SinceMs + range.UntilMs > 0 },
+    call.services.clock,
+    signal,
+  );
 }
 
 async function* read(

@@ -22,6 +22,7 @@ export async function searchJobLogs(
     ...logPeriodOf(call.query, call.services.clock.nowMs()),
     Cursor: call.query.cursor ?? '',
     Limit: limit,
+    Allocs: call.query.alloc ?? [],
     Except: call.query.except ?? [],
     ViaNodeID: '',
   };

@@ -30,6 +30,7 @@ export function logSearchEndpoint(context: AskNodesContext): Endpoint {
       UntilMs,
       Cursor,
       Limit,
+      Allocs: args.Allocs ?? [],
       Except: args.Except ?? [],
       Namespace,
       NamespaceCreateIndex: namespace.CreateIndex,
@@ -86,6 +87,7 @@ function checkSearch({
   UntilMs,
   Cursor,
   Limit,
+  Allocs,
   Except,
 }: RequestOf<typeof Logs_Search>): void {
   if (JobID === '') throw new AppError('invalid', 'missing job ID');
@@ -96,8 +98,8 @@ function checkSearch({
   if (UntilMs !== 0 && UntilMs < SinceMs) throw new AppError('invalid', 'until must not be before since');
   if (Cursor !== '' && !parseLogCursor(Cursor))
     throw new AppError('invalid', 'cursor must be a value that an earlier search returned');
-  if ((Except?.length ?? 0) > maxExceptedAllocs)
-    throw new AppError('invalid', `except may name at most ${maxExceptedAllocs} allocations`);
+  if (Math.max(Allocs?.length ?? 0, Except?.length ?? 0) > maxExceptedAllocs)
+    throw new AppError('invalid', `alloc and except may each name at most ${maxExceptedAllocs} allocations`);
   if (Limit < 1 || Limit > maxLogSearchLines)
     throw new AppError('invalid', `limit must be between 1 and ${maxLogSearchLines}`);
 }

@@ -5,7 +5,7 @@ import { type Advice, prints } from './project.ts';
 
 export const logAdvice: readonly Advice[] = [
   {
-    file: 'cli/commands/compose/logs.ts',
+    file: 'cli/commands/compose/log-search.ts',
     says: 'other runs are left out',
     provoke: async (app) => {
       await app.write({ web: {} }).compose('up');

@@ -412,7 +412,8 @@ test('no task process outlives a killed supervisor', { skip }, async (t) => {
   const first = Number(/^pid=(\d+)$/m.exec(record)?.[1]);
   await eventually('its first process is gone', () => !existsSync(`/proc/${first}`));
   await driver.destroy(task.id);
-  assert.deepEqual(readdirSync(task.paths.stateDir), []);
+  // The times of the output stay with the log files.
+  assert.deepEqual(readdirSync(task.paths.stateDir).sort(), ['times.stderr.0', 'times.stdout.0']);
   assert.equal(readFileSync('/proc/self/mountinfo', 'utf8').includes(sandbox.allocDir), false);
 });
 

@@ -19,6 +19,7 @@ export function Page({ params, query }: PageProps): JSX.Element {
             group: '',
             task: params['task'] ?? query.get('task') ?? '',
           }}
+          searched={{ job: JobID, alloc: ID }}
           nameOf={() => Name}
         />
       )}

@@ -66,7 +66,7 @@ export function ReleaseLogs({
             { value: '', text: appStrings.allServices },
             ...(app.Services ?? []).map(({ Name }) => ({ value: Name, text: Name })),
           ]}
-          onChange={(name) => setQuery({ service: name, hide: '' })}
+          onChange={(name) => setQuery({ service: name, hide: '', cursor: '' })}
         />
       </div>
       <Loaded result={result}>
@@ -76,7 +76,7 @@ export function ReleaseLogs({
           ) : (
             <LogViewer
               request={{ job, namespace: app.Namespace, allocations, group: '', task }}
-              searchedJob={app.ID}
+              searched={{ job: app.ID, alloc: '' }}
               nameOf={(id) => id.slice(0, 4)}
             />
           )

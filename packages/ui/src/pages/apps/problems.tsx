@@ -81,11 +81,13 @@ function Issue({ app, item }: AppProps & { readonly item: AttentionItem }): JSX.
       title={<Title item={item} />}
       actions={
         <>
-          {item.Service !== '' && <LogsButton app={app} service={item.Service} />}
+          {item.Service !== '' && <LogsButton app={app} service={item.Service} lastLines={item.LastLines} />}
           {['deployment-failed', 'deployment-rolled-back'].includes(item.Kind) && (
             <LogsButton app={app} service="" release="failed" />
           )}
-          {item.Command !== '' && <CopyButton text={item.Command} label={strings.copyCommand} />}
+          {item.Command !== '' && (
+            <CopyButton text={item.LastLines?.Command ?? item.Command} label={strings.copyCommand} />
+          )}
         </>
       }
     >

@@ -46,7 +46,9 @@ export function AttentionRow({ item }: { readonly item: AttentionItem }): JSX.El
             {strings.details}
           </LinkButton>
         )}
-        {item.Command !== '' && <CopyButton text={item.Command} label={strings.command} />}
+        {item.Command !== '' && (
+          <CopyButton text={item.LastLines?.Command ?? item.Command} label={strings.command} />
+        )}
       </div>
     </li>
   );

@@ -8,7 +8,7 @@ import { Button, Field, PageHeader } from '../../design/index.ts';
 import { logSearchStrings as strings } from '../../strings/logs.ts';
 import { LogMatches } from '../../widgets/logs/index.ts';
 
-const fields = ['job', 'namespace', 'task', 'text', 'since', 'until'] as const;
+const fields = ['job', 'namespace', 'alloc', 'task', 'text', 'since', 'until'] as const;
 type Search = Readonly<Record<(typeof fields)[number], string>>;
 
 /** The page that searches a job's current and retained task logs by time and text. The job need not exist anymore. */
@@ -19,6 +19,7 @@ export function Page({ query }: PageProps): JSX.Element {
   const search = {
     job,
     namespace,
+    alloc: get('alloc'),
     task: get('task'),
     text: get('text'),
     since: get('since'),

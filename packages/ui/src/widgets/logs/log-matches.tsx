@@ -13,7 +13,7 @@ import { LogLines } from './log-lines.tsx';
 
 /** What a search in task logs looks for. Empty strings match everything. */
 type LogSearch = Readonly<
-  Record<'job' | 'namespace' | 'group' | 'task' | 'text' | 'since' | 'until', string>
+  Record<'job' | 'namespace' | 'alloc' | 'group' | 'task' | 'text' | 'since' | 'until', string>
 >;
 
 interface MatchesProps {
@@ -24,11 +24,15 @@ interface MatchesProps {
 
 /** Shows the newest lines that match a search, and offers older ones. The page is in the query parameter `cursor`. */
 export function LogMatches({
-  search: { job, namespace, ...filter },
+  search: { job, namespace, alloc, ...filter },
   attempt = 0,
 }: MatchesProps): JSX.Element {
   const cursor = useLocation().query.get('cursor') ?? '';
-  const input = { params: { id: job }, query: { ...filter, cursor }, options: { namespace } };
+  const input = {
+    params: { id: job },
+    query: { ...filter, alloc: alloc === '' ? [] : [alloc], cursor },
+    options: { namespace },
+  };
   const { value: result, error, retry, old } = useLive(routes.overview.searchLogs, input);
   useEffect(() => {
     if (attempt > 0) retry();
@@ -41,6 +45,13 @@ export function LogMatches({
     setQuery({ cursor: (Unfinished ?? Lines?.[0])?.Cursor ?? '' }, { replace: false });
   return (
     <>
+      {cursor !== '' && (
+        <Notice
+          tone="off"
+          title={strings.olderPage}
+          actions={<Button onClick={() => setQuery({ cursor: '' })}>{strings.newest}</Button>}
+        />
+      )}
       {MissingNodes > 0 && <Notice tone="warn" title={strings.missing(MissingNodes)} />}
       {(Unfinished || Truncated) && (
         <Notice

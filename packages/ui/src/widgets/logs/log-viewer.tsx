@@ -29,19 +29,23 @@ interface ViewerProps {
   readonly request: Omit<LogRequest, 'back'>;
   /** Returns the display name of an allocation. */
   readonly nameOf: (allocation: string) => string;
-  /** The job whose retained logs a search covers, if it is not the streamed one. */
-  readonly searchedJob?: string;
+  /** The retained logs that a search covers. Default: those of all the job's allocations. */
+  readonly searched?: { readonly job: string; readonly alloc: string };
 }
 
 const modes = Object.entries(strings.modes).map(([value, text]) => ({ value, text }));
 const backs = Object.entries(strings.ranges).map(([value, text]) => ({ value, text }));
 
 /** Streams a job's or allocation's logs, with search, filtering, line wrapping and download. */
-export function LogViewer({ request, nameOf, searchedJob = request.job }: ViewerProps): JSX.Element {
+export function LogViewer({
+  request,
+  nameOf,
+  searched = { job: request.job, alloc: '' },
+}: ViewerProps): JSX.Element {
   const { query } = useLocation();
   const back = query.get('back') ?? '65536';
   const logs = useLogs({ ...request, back: back === 'all' ? allLogBytes : Number(back) || 65_536 });
-  const { buffer, feed, state } = logs;
+  const { buffer, feed } = logs;
   const sources = feed?.sources ?? [];
   const wanted = useLogFilter(query, sources);
   useMemo(() => buffer.setFilter(wanted), [wanted, buffer]);
@@ -52,8 +56,12 @@ export function LogViewer({ request, nameOf, searchedJob = request.job }: Viewer
   const names = sources.map((source) => sourceName(source, sources, nameOf));
   const { namespace, group, task } = request;
   const text = useSettled(wanted.isSearch ? (query.get('find') ?? '') : '');
-  const search = { job: searchedJob, namespace, group, task, text, since: '', until: '' };
-  const navigate = (step: 1 | -1): void => setTarget({ row: buffer.find(target?.row ?? -1, step) });
+  const search = { ...searched, namespace, group, task, text, since: '', until: '' };
+  const [attempt, setAttempt] = useState(0);
+  const navigate = (step: 1 | -1): void =>
+    wanted.isSearch
+      ? setAttempt(attempt + (text === query.get('find') ? 1 : 0))
+      : setTarget({ row: buffer.find(target?.row ?? -1, step) });
   useEffect(() => setTarget(undefined), [wanted]);
   return (
     <div class="logs">
@@ -63,30 +71,9 @@ export function LogViewer({ request, nameOf, searchedJob = request.job }: Viewer
           mode={wanted.isSearch ? 'all' : wanted.mode}
           onMove={navigate}
         />
-        <Select
-          bare
-          label={strings.range}
-          value={back}
-          options={backs}
-          onChange={(value) => setQuery({ back: value === '65536' ? '' : value })}
-        />
-        <Checkbox label={strings.wrap} checked={wrap} onChange={setWrap} />
-        <Checkbox label={strings.timestamps} checked={times} onChange={setTimes} />
-        <Button
-          kind="quiet"
-          icon="download"
-          label={strings.download}
-          onClick={() =>
-            save(buffer, `${request.job || 'task'}.log`, (at) => (names[at] ? `${names[at]} ` : ''))
-          }
-        />
-        <span class="log-state">
-          <Badge
-            plain
-            tone={state === 'open' ? 'good' : state === 'ended' ? 'off' : 'busy'}
-            label={state === 'open' ? strings.live : state === 'ended' ? strings.closed : strings.connecting}
-          />
-        </span>
+        {text === '' && (
+          <StreamTools {...{ logs, names, back, wrap, times, setWrap, setTimes }} job={request.job} />
+        )}
       </div>
       {text === '' ? (
         <LoadedLines
@@ -96,9 +83,59 @@ export function LogViewer({ request, nameOf, searchedJob = request.job }: Viewer
           view={{ wrap, times: times ? zone : undefined, target }}
         />
       ) : (
-        <LogMatches search={search} />
+        <LogMatches search={search} attempt={attempt} />
       )}
     </div>
+  );
+}
+
+interface ToolsProps {
+  readonly logs: LogsState;
+  readonly names: readonly string[];
+  readonly job: string;
+  readonly back: string;
+  readonly wrap: boolean;
+  readonly times: boolean;
+  readonly setWrap: (wrap: boolean) => void;
+  readonly setTimes: (times: boolean) => void;
+}
+
+/** The controls and the state of the streamed lines. */
+function StreamTools({
+  logs: { buffer, state },
+  names,
+  job,
+  back,
+  wrap,
+  times,
+  setWrap,
+  setTimes,
+}: ToolsProps): JSX.Element {
+  return (
+    <>
+      <Select
+        bare
+        label={strings.range}
+        value={back}
+        options={backs}
+        onChange={(value) => setQuery({ back: value === '65536' ? '' : value })}
+      />
+      <Checkbox label={strings.wrap} checked={wrap} onChange={setWrap} />
+      <Checkbox label={strings.timestamps} checked={times} onChange={setTimes} />
+      <Button
+        kind="quiet"
+        icon="download"
+        label={strings.download}
+        onClick={() => save(buffer, `${job || 'task'}.log`, (at) => (names[at] ? `${names[at]} ` : ''))}
+      />
+      <span class="log-state">
+        <Badge
+          plain
+          tone={state === 'open' ? 'good' : state === 'ended' ? 'off' : 'busy'}
+          label={state === 'open' ? strings.live : state === 'ended' ? strings.closed : strings.connecting}
+        />
+      </span>
+    </>
   );
 }
 

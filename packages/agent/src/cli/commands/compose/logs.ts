@@ -62,6 +62,7 @@ All lines are printed, in the order in which they were written, unless -tail, -s
       params: { id: job.ID },
       query: {
         task: args.length === 1 ? (args[0] ?? '') : '',
+        tasks: args,
         run: runs,
         follow: flags.bool('follow'),
         bytes: flags.has('bytes') ? flags.int('bytes') : allLogBytes,

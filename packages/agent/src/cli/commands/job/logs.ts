@@ -25,6 +25,7 @@ times. It exits with 2 if a node could not be searched.`,
     f: { kind: 'bool', help: 'Follow the logs until interrupted.' },
     group: { kind: 'text', hint: 'name', help: 'Only this task group.' },
     task: { kind: 'text', hint: 'name', help: 'Only this task.' },
+    alloc: { kind: 'list', hint: 'id', help: 'Only the allocation with this ID or prefix.' },
     stdout: { kind: 'bool', help: 'Only standard output.' },
     stderr: { kind: 'bool', help: 'Only standard error.' },
     running: { kind: 'bool', help: 'Only running allocations.' },
@@ -91,9 +92,14 @@ times. It exits with 2 if a node could not be searched.`,
   },
 });
 
-function filterOf(flags: FlagsOf<typeof command>): { group: string; task: string; type: string } {
+function filterOf(flags: FlagsOf<typeof command>): {
+  group: string;
+  task: string;
+  type: string;
+  alloc: readonly string[];
+} {
   const type = flags.bool('stdout') ? 'stdout' : flags.bool('stderr') ? 'stderr' : '';
-  return { group: flags.text('group'), task: flags.text('task'), type };
+  return { group: flags.text('group'), task: flags.text('task'), type, alloc: flags.list('alloc') };
 }
 
 /** Describes the group or task that the flags select, if the job lacks it. */

@@ -70,17 +70,20 @@ const logsCommand = (job: Job, task: string): string =>
 /** Returns the advice to read what a task wrote up to its crash. It may have been restarted or replaced since. */
 function lastLinesAdvice(
   job: Job,
-  { task, atMs }: TaskFailure,
+  { allocId, task, atMs }: TaskFailure,
 ): Pick<Issue, 'next' | 'command' | 'lastLines'> {
   // The last output can be stored a moment after the exit.
   const until = new Date(Math.ceil(atMs / 1_000 + 0.5) * 1_000).toISOString().replace('.000', '');
   const command = isProjectJob(job)
     ? composeCommand(job, `logs -tail=100 -until=${until} ${shellQuote(task)}`)
-    : jobCommand(`job logs -task=${shellQuote(task)} -limit=100 -until=${until}`, job);
+    : jobCommand(
+        `job logs -alloc=${allocId.slice(0, 8)} -task=${shellQuote(task)} -limit=100 -until=${until}`,
+        job,
+      );
   return {
     next: 'check its logs',
     command: logsCommand(job, task),
-    lastLines: { Task: task, Until: until, Command: command },
+    lastLines: { Alloc: allocId, Task: task, Until: until, Command: command },
   };
 }
 

@@ -10,6 +10,7 @@ const maxMessage = 240;
 
 /** Why and when a task last failed. */
 export interface TaskFailure {
+  readonly allocId: string;
   readonly task: string;
   readonly text: string;
   readonly atMs: number;
@@ -41,6 +42,7 @@ function failureOf(alloc: Allocation, task: string, state: TaskState): TaskFailu
   const events = state.Events ?? [];
   const restarted = events.slice(events.indexOf(event)).find(isStart);
   return {
+    allocId: alloc.ID,
     task,
     ...(event.Details?.['oom_killed'] === 'true' ? outOfMemory(alloc, task) : { text: failureText(event) }),
     atMs: event.Time / 1e6,

@@ -64,7 +64,7 @@ export const allocationChecks: readonly UiCheck[] = [
       const log = page.getByRole('log');
       await log.getByText('GET / 200').first().waitFor();
       await page.getByLabel('Find in logs').fill('GET');
-      await log.locator('mark').first().waitFor();
+      await page.getByRole('log', { name: 'Log search' }).locator('mark').first().waitFor();
       await assertAccessible(page, 'logs');
       await page.getByLabel('Matching lines').selectOption('without');
       await page.getByText('No matching lines').waitFor();

@@ -13,8 +13,8 @@ import { WrappedRows } from './rows.ts';
 const rowPx = 18;
 /** Extra rows rendered above and below the viewport. */
 const marginRows = 20;
-/** Width of the timestamp column, in characters. */
-const timeColumns = 9;
+/** Width of the timestamp column, in characters: the month, day and time, and a space. */
+const timeColumns = 15;
 
 interface LinesProps {
   readonly label: string;
@@ -120,7 +120,7 @@ function Line({ line, rows, names, aimed, pattern, times, nameOf }: LineProps): 
     <div class={aimed ? 'log-line aimed' : 'log-line'} style={{ height: `${rows * rowPx}px` }}>
       {times && (
         <span class="log-time">
-          {line.at === undefined ? '' : formatDateTime(line.at, times).slice(11, 19)}
+          {line.at === undefined ? '' : formatDateTime(line.at, times).slice(5, 19)}
         </span>
       )}
       {names > 0 && (

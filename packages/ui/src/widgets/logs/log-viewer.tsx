@@ -152,19 +152,18 @@ function LoadedLines({ logs, names, wanted, view }: LoadedProps): JSX.Element {
   const sources = feed?.sources ?? [];
   return (
     <>
-      {sources.length > 1 && <Sources sources={sources} names={names} hidden={wanted.hidden} />}
-      {view.target?.row === -1 && <p class="muted">{strings.noMatches}</p>}
-      {feed?.isCut && (
-        <Notice
-          tone="off"
-          title={strings.cut}
-          actions={
+      <div class="log-tools">
+        {sources.length > 1 && <Sources sources={sources} names={names} hidden={wanted.hidden} />}
+        {feed?.isCut && (
+          <span class="log-state muted">
+            {strings.cut}{' '}
             <Button small onClick={() => setQuery({ back: 'all' })}>
               {strings.loadAll}
             </Button>
-          }
-        />
-      )}
+          </span>
+        )}
+      </div>
+      {view.target?.row === -1 && <p class="muted">{strings.noMatches}</p>}
       {(problem !== '' || state === 'ended') && (
         <Notice
           tone={problem === '' ? 'off' : 'warn'}

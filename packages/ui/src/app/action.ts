@@ -20,6 +20,8 @@ export async function change<T>(live: LiveCache, run: () => Promise<T>, done: st
     live.refresh();
     return result;
   } catch (error) {
+    // The cause may be someone else's change, which the page then shows.
+    live.refresh();
     throw new Error(await failureMessage(error), { cause: error });
   }
 }

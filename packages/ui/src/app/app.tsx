@@ -4,7 +4,17 @@
 import { routes } from '@serai/api';
 import type { ComponentType, JSX } from 'preact';
 import { useEffect, useErrorBoundary, useMemo, useState } from 'preact/hooks';
-import { Button, CopyButton, Dialog, EmptyState, LinkButton, Loading, Notice } from '../design/index.ts';
+import {
+  Button,
+  CopyButton,
+  Dialog,
+  EmptyState,
+  LinkButton,
+  Loading,
+  Notice,
+  RefetchContext,
+  showToast,
+} from '../design/index.ts';
 import { LiveCache, LiveContext } from '../live/index.ts';
 import { signInStrings, frameStrings as strings } from '../strings/frame.ts';
 import { FrameContext, useTitle } from './context.ts';
@@ -12,7 +22,7 @@ import { discardDrafts, draftDocuments, hasDrafts } from './drafts.ts';
 import { AppFrame } from './frame.tsx';
 import { currentLocation, region, to, useLocation } from './location.ts';
 import type { PageEntry, PageProps } from './page.ts';
-import { ProblemNotice } from './problem.tsx';
+import { ProblemNotice, problemMessage } from './problem.tsx';
 import { findPage, type RouteMatch } from './router.ts';
 import { type CurrentUser, client, fetchCurrentUser, onSessionExpired, signOut } from './session/session.ts';
 import { SignInForm, SignInPage } from './session/sign-in.tsx';
@@ -50,7 +60,11 @@ export function App({
     [user?.kind],
   );
   const leave = async (): Promise<void> => {
-    await signOut().catch(() => {});
+    try {
+      await signOut();
+    } catch (error) {
+      return showToast('bad', strings.signOutFailed(problemMessage(error)));
+    }
     discardDrafts();
     location.reload();
   };
@@ -100,7 +114,9 @@ function SignedInApp(props: {
           onSignOut={props.onLeave}
         >
           {match ? (
-            <LoadedPage key={match.page.path} match={match} query={query} />
+            <RefetchContext.Provider value={live.refetched}>
+              <LoadedPage key={match.page.path} match={match} query={query} />
+            </RefetchContext.Provider>
           ) : (
             <NotFound path={path} />
           )}

@@ -1,11 +1,18 @@
 // SPDX-License-Identifier: MPL-2.0
 // Modal dialogs. A confirmation describes the impact first and never focuses the confirm button.
 
-import type { ComponentChildren, JSX } from 'preact';
-import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { type ComponentChildren, createContext, type JSX } from 'preact';
+import { useContext, useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { designStrings as strings } from '../strings/design.ts';
 import { Button } from './button.tsx';
+import { Field, FieldProblems } from './field.tsx';
 import { Notice } from './notice.tsx';
+
+/**
+ * Returns a promise that resolves when the data that the current render took from a cache has been read again, or
+ * undefined if it took none.
+ */
+export const RefetchContext = createContext<() => Promise<unknown> | undefined>(() => undefined);
 
 interface DialogProps {
   readonly title: string;
@@ -13,10 +20,24 @@ interface DialogProps {
   readonly children: ComponentChildren;
   readonly footer?: ComponentChildren;
   readonly wide?: boolean;
+  /** Makes the dialog a form, which Enter in a field submits. */
+  readonly onSubmit?: () => void;
+  /** Hides the content. */
+  readonly isStale?: boolean;
 }
 
 /** A modal dialog with a title, a close button and an optional footer. */
-export function Dialog({ title, onClose, children, footer, wide }: DialogProps): JSX.Element {
+export function Dialog({
+  title,
+  onClose,
+  children,
+  footer,
+  wide,
+  onSubmit,
+  isStale,
+}: DialogProps): JSX.Element {
+  const [isEdited, setEdited] = useState(false);
+  const Body = onSubmit ? 'form' : 'div';
   const container = useRef<HTMLDialogElement>(null);
   const heading = useId();
   useLayoutEffect(() => {
@@ -33,16 +54,27 @@ export function Dialog({ title, onClose, children, footer, wide }: DialogProps):
         event.preventDefault();
         onClose();
       }}
-      closedby="any"
+      // A stray click beside the dialog must not discard what was typed.
+      closedby={isEdited ? 'closerequest' : 'any'}
+      onInput={() => setEdited(true)}
     >
-      <div class="dialog-body">
+      <Body
+        class="dialog-body"
+        onSubmit={(event: Event) => {
+          if (event.target !== event.currentTarget) return;
+          event.preventDefault();
+          onSubmit?.();
+        }}
+      >
         <header>
           <h2 id={heading}>{title}</h2>
           <Button kind="quiet" icon="close" label={strings.close} onClick={onClose} />
         </header>
-        <div class="dialog-content">{children}</div>
+        <div class="dialog-content" aria-busy={isStale}>
+          {children}
+        </div>
         {footer !== undefined && <footer class="actions">{footer}</footer>}
-      </div>
+      </Body>
     </dialog>
   );
 }
@@ -56,6 +88,9 @@ interface ConfirmProps {
   readonly danger?: boolean;
   /** Disables the confirm button while the impact is loading. */
   readonly loading?: boolean;
+  /** Disables the confirm button, and says why. Fields with an error do that themselves. */
+  readonly disabledReason?: string | undefined;
+  readonly wide?: boolean;
   /** Text that the user must type to confirm an irreversible action. */
   readonly typed?: { readonly text: string; readonly label: string } | undefined;
   /**
@@ -68,17 +103,41 @@ interface ConfirmProps {
   readonly onClose: () => void;
 }
 
-/** A dialog that asks for confirmation, runs the action and shows its error, if any. */
+/** Whether a component that has just opened still shows cached data. */
+function useIsStale(): boolean {
+  const refetched = useContext(RefetchContext);
+  const [isStale, setStale] = useState(false);
+  useLayoutEffect(() => {
+    const done = refetched();
+    setStale(done !== undefined);
+    void done?.then(() => setStale(false));
+  }, []);
+  return isStale;
+}
+
+/**
+ * The dialog for every change: it asks for confirmation or input, runs the action and shows its error, if any. It never
+ * shows cached data, and Enter in a field submits it. Render it only while it is open, and keep its input in the
+ * component that renders it, so that each opening starts afresh.
+ */
 export function ConfirmDialog(props: ConfirmProps): JSX.Element {
   const [busy, setBusy] = useState(false);
   const [failure, setFailure] = useState('');
   const [typed, setTyped] = useState('');
-  const field = useId();
+  const [problems, setProblems] = useState<Readonly<Record<string, string | undefined>>>({});
+  const report = useRef((id: string, problem: string | undefined) =>
+    setProblems((all) => (all[id] === problem ? all : { ...all, [id]: problem })),
+  ).current;
+  const isStale = useIsStale();
   const opened = useRef(props.revision);
-  opened.current ??= props.revision;
+  opened.current = isStale ? undefined : (opened.current ?? props.revision);
   // While the action runs, the change is its own.
-  const isOutdated = !busy && opened.current !== props.revision;
-  const ready = props.typed === undefined || typed.trim() === props.typed.text;
+  const isOutdated = !busy && !isStale && opened.current !== props.revision;
+  const disabledReason = [
+    isOutdated ? strings.outdated : props.disabledReason,
+    ...Object.values(problems),
+    typed.trim() === props.typed?.text ? undefined : props.typed?.label,
+  ].find((reason) => reason !== undefined);
   const run = async (): Promise<void> => {
     setBusy(true);
     setFailure('');
@@ -95,14 +154,17 @@ export function ConfirmDialog(props: ConfirmProps): JSX.Element {
     <Dialog
       title={props.title}
       onClose={props.onClose}
+      onSubmit={() => void run()}
+      wide={props.wide === true}
+      isStale={isStale}
       footer={
         <>
           <Button onClick={props.onClose}>{strings.cancel}</Button>
           <Button
             kind={props.danger ? 'danger' : 'main'}
-            busy={busy || props.loading === true}
-            disabledReason={isOutdated ? strings.outdated : ready ? undefined : props.typed?.label}
-            onClick={() => void run()}
+            type="submit"
+            busy={busy || isStale || props.loading === true}
+            disabledReason={disabledReason}
           >
             {props.action}
           </Button>
@@ -110,19 +172,8 @@ export function ConfirmDialog(props: ConfirmProps): JSX.Element {
       }
     >
       {isOutdated && <Notice tone="warn" title={strings.outdated} />}
-      {props.children}
-      {props.typed && (
-        <p class="field">
-          <label for={field}>{props.typed.label}</label>
-          <input
-            id={field}
-            value={typed}
-            autocomplete="off"
-            spellcheck={false}
-            onInput={(event) => setTyped(event.currentTarget.value)}
-          />
-        </p>
-      )}
+      <FieldProblems.Provider value={report}>{props.children}</FieldProblems.Provider>
+      {props.typed && <Field label={props.typed.label} value={typed} onChange={setTyped} />}
       {failure !== '' && <Notice tone="bad" title={failure} />}
     </Dialog>
   );

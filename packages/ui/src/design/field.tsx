@@ -1,8 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
 // Labeled form controls.
 
-import type { ComponentChildren, InputHTMLAttributes, JSX } from 'preact';
-import { useId } from 'preact/hooks';
+import { type ComponentChildren, createContext, type InputHTMLAttributes, type JSX } from 'preact';
+import { useContext, useId, useLayoutEffect, useRef } from 'preact/hooks';
+import { designStrings as strings } from '../strings/design.ts';
+import { applyEdit, asShown, replaceShown } from './line-ends.ts';
+
+/** How a field tells its dialog why it can't be submitted, or with undefined that it can. */
+export const FieldProblems = createContext<(id: string, problem: string | undefined) => void>(() => {});
+
+/** Number of lines up to which a value field grows with its content. */
+const tallestValue = 8;
 
 interface FieldProps {
   readonly label: string;
@@ -19,20 +27,24 @@ interface FieldProps {
   readonly bare?: boolean;
 }
 
-/** A labeled text input, or a textarea if `lines` is set. */
+/** A labeled text input, or a textarea if `lines` is set. An error or a missing required value disables its dialog. */
 export function Field(props: FieldProps): JSX.Element {
   const id = useId();
   const hint = props.hint !== undefined || props.error !== undefined ? `${id}-hint` : undefined;
+  const report = useContext(FieldProblems);
+  const problem = props.required && props.value.trim() === '' ? strings.required(props.label) : props.error;
+  useLayoutEffect(() => {
+    report(id, problem);
+    return () => report(id, undefined);
+  }, [problem]);
   const shared = {
     id,
-    value: props.value,
     required: props.required,
     placeholder: props.placeholder,
     spellcheck: false,
     autocomplete: 'off',
     'aria-invalid': props.error !== undefined,
     'aria-describedby': hint,
-    onInput: (event: { currentTarget: { value: string } }) => props.onChange(event.currentTarget.value),
   } as const;
   return (
     <div class="field">
@@ -41,9 +53,13 @@ export function Field(props: FieldProps): JSX.Element {
         {props.required && <span aria-hidden="true"> *</span>}
       </label>
       {props.lines === undefined ? (
-        <input {...({ ...shared, type: props.type ?? 'text' } as InputHTMLAttributes)} />
+        <input
+          {...({ ...shared, type: props.type ?? 'text' } as InputHTMLAttributes)}
+          value={props.value}
+          onInput={(event) => props.onChange(event.currentTarget.value)}
+        />
       ) : (
-        <textarea {...shared} rows={props.lines} />
+        <TextArea {...shared} rows={props.lines} value={props.value} onChange={props.onChange} />
       )}
       {hint && (
         <small id={hint} class={props.error === undefined ? 'muted' : 'wrong'}>
@@ -52,6 +68,54 @@ export function Field(props: FieldProps): JSX.Element {
       )}
     </div>
   );
+}
+
+/** A textarea that keeps line endings. Enter submits the form while it has one row, and Ctrl+Enter always does. */
+function TextArea({
+  value,
+  onChange,
+  ...attributes
+}: Pick<FieldProps, 'value' | 'onChange'> & { readonly rows: number }): JSX.Element {
+  const pasted = useRef<string | undefined>(undefined);
+  return (
+    <textarea
+      {...attributes}
+      value={asShown(value)}
+      onPaste={({ currentTarget: { selectionStart, selectionEnd }, clipboardData }) => {
+        const text = clipboardData?.getData('text/plain') ?? '';
+        pasted.current = replaceShown(value, [selectionStart, selectionEnd], text);
+      }}
+      onInput={({ currentTarget: { value: shown } }) => {
+        const exact = pasted.current;
+        pasted.current = undefined;
+        onChange(exact !== undefined && asShown(exact) === shown ? exact : applyEdit(value, shown));
+      }}
+      onKeyDown={(event) => {
+        if (event.key !== 'Enter' || event.shiftKey || event.isComposing) return;
+        if (attributes.rows > 1 && !event.ctrlKey && !event.metaKey) return;
+        event.preventDefault();
+        // Unlike requestSubmit(), a click respects a disabled button.
+        event.currentTarget.form?.querySelector<HTMLElement>('[type=submit]')?.click();
+      }}
+    />
+  );
+}
+
+/**
+ * The field for a value that must be stored byte for byte, such as a secret. It grows with the value, and points out
+ * line endings that can't be seen. Enter submits a value of one line, and Shift+Enter adds a line.
+ */
+export function ValueField(
+  props: Omit<FieldProps, 'type' | 'hint'> & { readonly hint?: string },
+): JSX.Element {
+  const { value } = props;
+  const notes = [
+    props.hint,
+    value.includes('\r\n') && strings.hasCrlf,
+    /[\r\n]$/.test(value) && strings.endsInBreak,
+  ];
+  const lines = props.lines ?? asShown(value).split('\n', tallestValue).length;
+  return <Field {...props} lines={lines} hint={notes.filter(Boolean).join(' ') || undefined} />;
 }
 
 /** The input that filters a list. It shows its label as the placeholder. */

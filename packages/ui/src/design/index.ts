@@ -7,8 +7,9 @@ export { Button, CopyButton, LinkButton } from './button.tsx';
 export { type BarSegment, Meter, StackedBar } from './chart.tsx';
 export type { ChartPeriod, Point } from './chart-scale.ts';
 export { nowMs, updateServerTime, useNow } from './clock.ts';
-export { ConfirmDialog, Dialog } from './dialog.tsx';
-export { Checkbox, Field, SearchField, SegmentedControl, Select } from './field.tsx';
+export { Conflict } from './conflict.tsx';
+export { ConfirmDialog, Dialog, RefetchContext } from './dialog.tsx';
+export { Checkbox, Field, SearchField, SegmentedControl, Select, ValueField } from './field.tsx';
 export * from './format.ts';
 export { Icon, type IconName } from './icon.tsx';
 export {

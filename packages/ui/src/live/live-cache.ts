@@ -51,6 +51,8 @@ export class LiveCache {
   readonly #kept = new Map<string, CacheEntry>();
   readonly #feed: EventFeed;
   readonly #watchers = new Set<() => void>();
+  /** The fetches of the cached responses that the current render has subscribed to. */
+  readonly #refetches: Promise<void>[] = [];
   #state: StreamState = 'connecting';
 
   constructor(parts: LiveCacheDependencies) {
@@ -87,6 +89,10 @@ export class LiveCache {
     this.#each((reader) => void reader.retry());
   }
 
+  /** Resolves when the cached responses that the current render uses have been replaced. Undefined if it uses none. */
+  readonly refetched = (): Promise<unknown> | undefined =>
+    this.#refetches.length === 0 ? undefined : Promise.all(this.#refetches);
+
   watch(changed: () => void): () => void {
     this.#watchers.add(changed);
     return () => this.#watchers.delete(changed);
@@ -101,7 +107,11 @@ export class LiveCache {
     const kept = this.#kept.get(key) ?? this.#open(key, requested);
     clearTimeout(kept.drop);
     kept.listeners.add(changed);
-    if (kept.listeners.size === 1) kept.reader.resume();
+    const refetch = kept.listeners.size === 1 ? kept.reader.resume() : undefined;
+    if (refetch) {
+      this.#refetches.push(refetch);
+      queueMicrotask(() => void this.#refetches.shift());
+    }
     return {
       state: () => kept.reader.state as QueryState<ResponseOf<R>>,
       retry: () => void kept.reader.retry(),
@@ -155,7 +165,7 @@ export class LiveCache {
     if (state === this.#state) return;
     this.#state = state;
     if (state === 'hidden') this.#each((reader) => reader.pause());
-    else this.#each((reader) => reader.resume());
+    else this.#each((reader) => void reader.resume());
     for (const watcher of this.#watchers) watcher();
   }
 }

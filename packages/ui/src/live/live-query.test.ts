@@ -101,6 +101,6 @@ test('nothing is fetched while the page is hidden, and fetching resumes immediat
   reader.handleEvents([eventOf('web', 12)]);
   await pass(60_000);
   assert.equal(reads(), 1);
-  reader.resume();
+  void reader.resume();
   assert.equal(reads(), 2);
 });

@@ -89,10 +89,11 @@ export class LiveQuery<T> {
     this.#cancel = undefined;
   }
 
-  resume(): void {
-    if (!this.#paused) return;
+  /** Returns the fetch that replaces the response from before the pause, or undefined if it wasn't paused. */
+  resume(): Promise<void> | undefined {
+    if (!this.#paused) return undefined;
     this.#paused = false;
-    void this.retry();
+    return this.retry();
   }
 
   end(): void {

@@ -9,6 +9,9 @@ export const designStrings = {
   close: 'Close',
   outdated: 'This changed after you opened the dialog. Close it and review the current state.',
   cancel: 'Cancel',
+  required: (label: string): string => `${label} is required`,
+  hasCrlf: 'Has Windows line endings (CRLF), which are kept.',
+  endsInBreak: 'Ends with a line break.',
   retry: 'Try again',
   copy: 'Copy',
   copied: 'Copied',
@@ -32,6 +35,17 @@ export const designStrings = {
   dismiss: 'Dismiss',
   noRows: 'No items',
   countOf: (shown: number, all: number): string => `${shown} of ${all}`,
+} as const;
+
+/** UI strings for an object that someone else changed during an edit. */
+export const conflictStrings = {
+  changed: 'Someone else changed this while you were editing it',
+  deleted: 'Someone else deleted this while you were editing it',
+  theirs: 'Their version',
+  mine: 'Your draft',
+  keep: 'Keep my draft',
+  discard: 'Discard my draft',
+  unresolved: 'Keep or discard your draft first',
 } as const;
 
 /** Names an object together with its namespace, as every dialog does: `web in namespace prod`. */

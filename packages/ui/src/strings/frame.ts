@@ -38,6 +38,7 @@ export const frameStrings = {
   keys: { label: 'Keyboard shortcuts', on: 'On', off: 'Off' },
   settings: 'Settings',
   signIn: 'Sign in',
+  signOutFailed: (why: string): string => `You are still signed in. ${why}`,
   signOut: 'Sign out',
   anonymous: 'Not signed in',
   aclsDisabled: 'ACLs disabled',

@@ -17,7 +17,7 @@ export const recordStrings = {
   conflict: (noun: string, name: string): string =>
     `Someone else changed or deleted the ${noun} ${name}. Discard your changes and edit it again.`,
   needsName: 'Enter a name.',
-  invalid: (field: string, why: string): string => `${field}: ${why}`,
+  notSaved: 'Nothing was saved.',
   commaHint: 'Separate names with commas.',
   notWhole: 'enter a whole number',
   meta: 'Metadata',

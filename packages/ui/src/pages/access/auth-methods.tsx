@@ -95,7 +95,6 @@ const ruleKind = (methods: readonly string[]): RecordKind<ACLBindingRule> => ({
   impact: 'binding-rule',
   strings: strings.rule,
   idOf: ({ ID }) => ID,
-  hasAssignedId: true,
   permission: () => 'management',
   blank: make(ACLBindingRule, { AuthMethod: methods[0] ?? '', BindType: 'role' }),
   fields: [

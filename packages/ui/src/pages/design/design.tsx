@@ -8,6 +8,7 @@ import {
   Button,
   type Column,
   ConfirmDialog,
+  Conflict,
   CopyButton,
   DescriptionList,
   EmptyState,
@@ -29,6 +30,7 @@ import {
   Time,
   TimeChart,
   type Tone,
+  ValueField,
 } from '../../design/index.ts';
 import { pageTitles } from '../../strings/pages.ts';
 import { Editor } from '../../widgets/editor/index.ts';
@@ -140,6 +142,7 @@ function Controls(): JSX.Element {
   const [text, setText] = useState('web');
   const [choice, setChoice] = useState('a');
   const [file, setFile] = useState('job "web" {\n  count = many\n}');
+  const [secret, setSecret] = useState('first line\r\nsecond line\r\n');
   const [asking, setAsking] = useState(false);
   const options = ['a', 'b', 'c'].map((value) => ({ value, text: `Option ${value}` }));
   return (
@@ -162,6 +165,7 @@ function Controls(): JSX.Element {
       <div class="columns">
         <Field label="Name" value={text} onChange={setText} hint="Letters, digits and dashes" required />
         <Field label="Count" value="x" onChange={() => {}} error="Enter a whole number" />
+        <ValueField label="Secret" value={secret} onChange={setSecret} />
         <SearchField label="Filter by name" value={text} onChange={setText} />
         <Select label="Choice" value={choice} options={options} onChange={setChoice} />
       </div>
@@ -172,6 +176,12 @@ function Controls(): JSX.Element {
         onChange={setFile}
         marks={[{ line: 2, column: 11, message: 'Enter a whole number' }]}
         lines={3}
+      />
+      <Conflict
+        theirs={'cpu = 200\nmemory = 256'}
+        mine={'cpu = 200\nmemory = 512'}
+        onKeep={() => {}}
+        onDiscard={() => {}}
       />
       {asking && (
         <ConfirmDialog

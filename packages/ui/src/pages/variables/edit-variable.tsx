@@ -5,7 +5,7 @@ import { ApiError, make, routes, Variable, type VariableResponse } from '@serai/
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { client, DiscardDraft, type Draft, NamespaceSelect, useClusterActions } from '../../app/index.ts';
-import { Button, Field, Notice } from '../../design/index.ts';
+import { Button, Field, Notice, ValueField } from '../../design/index.ts';
 import { inNamespace } from '../../strings/design.ts';
 import { variableStrings as strings } from '../../strings/security.ts';
 
@@ -114,11 +114,10 @@ function Pairs({
             value={key}
             onChange={(next) => onChange(pairs.with(at, [next, value]))}
           />
-          <Field
+          <ValueField
             label={strings.value}
             bare={at > 0}
             value={value}
-            lines={Math.min(value.split('\n').length, 8)}
             onChange={(next) => onChange(pairs.with(at, [key, next]))}
           />
           <Button

@@ -16,7 +16,7 @@ export interface RecordField<T> {
   readonly lines?: number;
   /** Makes the field a drop-down list, with a label for each value. */
   readonly options?: Readonly<Record<string, string>>;
-  /** Shown only while the object is created. */
+  /** Required, and shown only while the object is created. */
   readonly isFixed?: boolean;
 }
 
@@ -32,8 +32,6 @@ export interface RecordKind<T extends { readonly ModifyIndex: number }> {
   readonly impact?: string;
   /** The name or ID by which the API addresses the object. */
   readonly idOf: (record: T) => string;
-  /** Set if the server assigns IDs, so that a new object has none. */
-  readonly hasAssignedId?: boolean;
   /** The permission to change the object, in the syntax of `usePermissions`. */
   readonly permission: (id: string, action: 'write' | 'delete') => string;
   readonly blank: T;

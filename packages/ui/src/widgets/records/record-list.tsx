@@ -3,12 +3,22 @@
 
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { DiscardDraft, findExisting, GuardedButton, useClusterActions, useDraft } from '../../app/index.ts';
-import { type Column, ConfirmDialog, EmptyState, Field, Select, Table } from '../../design/index.ts';
+import { findExisting, GuardedButton, useClusterActions, useDraft } from '../../app/index.ts';
+import {
+  type Column,
+  ConfirmDialog,
+  Conflict,
+  capitalize,
+  EmptyState,
+  Field,
+  Select,
+  Table,
+} from '../../design/index.ts';
 import type { LiveResult } from '../../live/index.ts';
 import { ConfirmDeletion, Loaded, useWriteGuard } from '../../objects/index.ts';
+import { conflictStrings } from '../../strings/design.ts';
 import { recordStrings as strings } from '../../strings/records.ts';
-import type { RecordKind } from './record-kind.ts';
+import type { RecordField, RecordKind } from './record-kind.ts';
 
 type Stored = { readonly ModifyIndex: number };
 
@@ -126,68 +136,122 @@ function EditRecord<T extends Stored>({
 }): JSX.Element {
   const { noun } = kind.strings;
   const isNew = record.ModifyIndex === 0;
+  // The newest version that was read. Undefined if the object was deleted.
+  const [stored, setStored] = useState<T | undefined>(record);
   const draft = useDraft<Form<T>>(`${noun} ${kind.idOf(record)}`);
-  const form = draft.value ?? { base: record, texts: kind.fields.map(({ get }) => get(record)) };
+  const form = draft.value ?? formOf(kind, stored ?? record);
   const { change } = useClusterActions();
   const guard = useWriteGuard();
+  const isInConflict = stored?.ModifyIndex !== form.base.ModifyIndex;
+  const close = (): void => {
+    draft.discard();
+    onClose();
+  };
   const save = async (): Promise<void> => {
     const next = applyForm(kind, form);
     const id = kind.idOf(next);
-    if (id === '' && !kind.hasAssignedId) throw new Error(strings.needsName);
     if (kind.impact) await guard.confirm(kind.impact, id, next);
     await change(
       async () => {
         // The API replaces whatever has the name, so check that it is what the edit began with.
-        const stored = id === '' ? undefined : await findExisting(kind.read(id));
-        if ((stored?.ModifyIndex ?? 0) !== form.base.ModifyIndex)
-          throw new Error(isNew ? strings.exists(noun, id) : strings.conflict(noun, id));
+        const found = id === '' ? undefined : await findExisting(kind.read(id));
+        if (isNew && found) throw new Error(strings.exists(noun, id));
+        if (!isNew && found?.ModifyIndex !== form.base.ModifyIndex) {
+          setStored(found);
+          throw new Error(strings.notSaved);
+        }
         await kind.save(next);
       },
       strings.saved(noun, id),
     );
-    draft.discard();
   };
   return (
     <ConfirmDialog
       title={isNew ? strings.create(noun) : strings.edit(noun, kind.idOf(record))}
       action={strings.save}
+      disabledReason={isInConflict ? conflictStrings.unresolved : undefined}
       run={save}
-      onClose={onClose}
+      onClose={close}
     >
-      {kind.fields.map(({ label, hint, lines, options, isFixed }, at) => {
-        if (isFixed && !isNew) return null;
-        const value = form.texts[at] ?? '';
-        const shared = {
-          label,
-          value,
-          onChange: (text: string) => draft.set({ ...form, texts: form.texts.with(at, text) }),
-        };
-        if (!options) return <Field key={label} {...shared} hint={hint} {...(lines ? { lines } : {})} />;
-        return (
-          <Select
-            key={label}
-            {...shared}
-            options={Object.entries({ [value]: value, ...options }).map(([key, text]) => ({
-              value: key,
-              text,
-            }))}
-          />
-        );
-      })}
+      {isInConflict && (
+        <Conflict
+          theirs={stored && describe(kind, formOf(kind, stored))}
+          mine={describe(kind, stored ? rebase(kind, form, stored) : form)}
+          onKeep={stored && (() => draft.set(rebase(kind, form, stored)))}
+          onDiscard={stored ? draft.discard : close}
+        />
+      )}
+      {kind.fields.map(
+        (field, at) =>
+          (isNew || !field.isFixed) && (
+            <RecordInput
+              key={field.label}
+              field={field}
+              base={form.base}
+              value={form.texts[at] ?? ''}
+              onChange={(text) => draft.set({ ...form, texts: form.texts.with(at, text) })}
+            />
+          ),
+      )}
       {guard.dialog}
-      <DiscardDraft draft={draft} />
     </ConfirmDialog>
   );
 }
 
+function RecordInput<T>({
+  field: { label, hint, lines, options, isFixed, get, set },
+  base,
+  ...input
+}: {
+  readonly field: RecordField<T>;
+  readonly base: T;
+  readonly value: string;
+  readonly onChange: (text: string) => void;
+}): JSX.Element {
+  if (options) {
+    const all = Object.entries({ [input.value]: input.value, ...options });
+    return <Select label={label} {...input} options={all.map(([value, text]) => ({ value, text }))} />;
+  }
+  let error: string | undefined;
+  try {
+    if (input.value !== get(base)) set(base, input.value);
+  } catch (cause) {
+    error = capitalize((cause as Error).message);
+  }
+  return (
+    <Field
+      label={label}
+      {...input}
+      hint={hint}
+      error={error}
+      required={isFixed === true}
+      {...(lines ? { lines } : {})}
+    />
+  );
+}
+
+const formOf = <T extends Stored>({ fields }: RecordKind<T>, base: T): Form<T> => ({
+  base,
+  texts: fields.map(({ get }) => get(base)),
+});
+
+/** Moves the changed fields of a form onto a newer version of its object. */
+const rebase = <T extends Stored>(
+  { fields }: RecordKind<T>,
+  { base, texts }: Form<T>,
+  newer: T,
+): Form<T> => ({
+  base: newer,
+  texts: fields.map(({ get }, at) => (texts[at] === get(base) ? get(newer) : (texts[at] ?? ''))),
+});
+
+const describe = <T extends Stored>({ fields }: RecordKind<T>, { texts }: Form<T>): string =>
+  fields.flatMap(({ label }, at) => (texts[at] ? [`${label}: ${texts[at]}`] : [])).join('\n');
+
 /** Applies the fields that were changed, so that everything else in the object stays as it is. */
 function applyForm<T extends Stored>({ fields }: RecordKind<T>, { base, texts }: Form<T>): T {
-  return fields.reduce((record, { label, get, set }, at) => {
+  return fields.reduce((record, { get, set }, at) => {
     const text = texts[at] ?? '';
-    try {
-      return text === get(base) ? record : set(record, text);
-    } catch (error) {
-      throw new Error(strings.invalid(label, (error as Error).message), { cause: error });
-    }
+    return text === get(base) ? record : set(record, text);
   }, base);
 }

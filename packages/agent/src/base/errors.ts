@@ -51,6 +51,7 @@ const reasonCodes = [
   'server-stopping',
   'unencodable',
   'unnamed-loss',
+  'value-copied',
   'write-refused',
   'write-too-large',
 ] as const;

@@ -40,7 +40,12 @@ const reasonTexts = {
 /**
  * A specific cause of an HTTP API error, which API clients need to recognize when the status code alone is ambiguous.
  */
-export type ApiReason = keyof typeof reasonTexts | 'label-revoked' | 'secret-in-use' | 'unnamed-loss';
+export type ApiReason =
+  | keyof typeof reasonTexts
+  | 'label-revoked'
+  | 'secret-in-use'
+  | 'unnamed-loss'
+  | 'value-copied';
 
 /** Whether the error is an error response of the HTTP API with the given reason. */
 export function hasApiReason(error: unknown, reason: ApiReason): boolean {

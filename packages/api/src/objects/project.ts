@@ -27,6 +27,8 @@ export const ProjectRelease = struct('ProjectRelease', {
   /** Empty once the deployment has been garbage-collected. */
   DeploymentID: str,
   CanRollBack: bool,
+  /** For the current release, if it is an edit of the environment: the names that undoing it changes back. */
+  UndoNames: opt(list(str)),
   /** Describes the data that a rollback to it would leave behind. */
   LeftData: opt(list(str)),
 });

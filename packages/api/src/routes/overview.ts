@@ -31,14 +31,15 @@ import { body, json, streamResponse, write } from './route.ts';
 
 /** HTTP route declarations for cluster overviews, such as the issues that need attention. */
 export const overviewRoutes = routeGroup('overview', {
-  /** Serai extension: lists problems that need an operator's attention, most severe first. */
+  /** Serai extension: lists problems that need an operator's attention, most severe first. `per_page` raises the limit of 100. */
   attention: forward({
     by: Overview_Attention,
     path: '/v1/operator/attention',
+    query: { job: text },
     response: json(Attention),
     blocking: true,
     // Operators want the whole region, so default to all namespaces.
-    args: ({ namespace }) => ({ Namespace: namespace || '*' }),
+    args: ({ namespace, query }) => ({ Namespace: namespace || '*', ...(query.job && { JobID: query.job }) }),
     result: (reply) => found(reply.Attention, 'attention report not found'),
   }),
   /** Serai extension: explains why allocations are not placed, and whether there is capacity for `more`. */
@@ -105,7 +106,7 @@ export const overviewRoutes = routeGroup('overview', {
   impact: forward({
     by: Overview_Impact,
     path: '/v1/operator/impact',
-    query: { action: textOr('stop'), node: text, job: text, alloc: text },
+    query: { action: textOr('stop'), node: text, job: text, alloc: text, ignore_system: flag },
     response: json(Impact),
     security: { rate: 'expensive' },
     args: ({ query }) => ({
@@ -113,6 +114,7 @@ export const overviewRoutes = routeGroup('overview', {
       NodeID: query.node ?? '',
       JobID: query.job ?? '',
       AllocID: query.alloc ?? '',
+      ...(query.ignore_system && { IgnoreSystemJobs: true }),
     }),
     result: (reply) => found(reply.Impact, 'impact report not found'),
   }),
@@ -131,12 +133,14 @@ export const overviewRoutes = routeGroup('overview', {
   changes: forward({
     by: Overview_Changes,
     path: '/v1/operator/changes',
-    query: { since: time, job: text },
+    query: { since: time, job: text, kind: text },
+    paginated: true,
     response: json(list(Change)),
     security: { rate: 'expensive' },
     args: ({ query, namespace }) => ({
       Namespace: namespace || '*',
       Since: query.since ?? 0,
+      ...(query.kind && { Kind: query.kind }),
       JobID: query.job ?? '',
     }),
     result: (reply) => reply.Changes ?? [],

@@ -73,7 +73,9 @@ export const projectRoutes = routeGroup('project', {
   env: forward({
     by: Project_Env,
     path: '/v1/project/:id/env',
-    request: body(struct('', { Items: map(str), Unset: list(str) })),
+    request: body(
+      struct('', { Items: map(str), Unset: list(str), Undo: opt(uint), IgnoreCopies: opt(bool) }),
+    ),
     response: json(Project_Env.reply),
     security: { bodyLimitBytes: jobBodyBytes, audit: 'critical' },
     args: ({ params, body }) => ({ ...body, JobID: params.id }),
@@ -82,7 +84,7 @@ export const projectRoutes = routeGroup('project', {
   control: forward({
     by: Project_Control,
     path: '/v1/project/:id/control',
-    request: body(struct('', { Action: str, Services: list(str), NoDeps: opt(bool) })),
+    request: body(struct('', { Action: str, Services: list(str), NoDeps: opt(bool), Resume: opt(bool) })),
     response: json(Operation),
     security: { bodyLimitBytes: smallBodyBytes },
     args: ({ params, body }) => ({ ...body, JobID: params.id }),

@@ -10,7 +10,7 @@ import { JobLaunchTimes, JobOverviewPage } from '../objects/job-overview.ts';
 import { DriverOffer, GroupPlacement } from '../objects/placement.ts';
 import { betweenServers, here, lists, reads, readsShared, rescues } from '../permissions/access.ts';
 import { anyOf } from '../permissions/requirement.ts';
-import { int, list, ptr, str, struct, uint } from '../schema.ts';
+import { bool, int, list, opt, ptr, str, struct, uint } from '../schema.ts';
 import { GenericRequest, method, queryMeta, queryOptions } from './method.ts';
 
 /**
@@ -21,7 +21,11 @@ export const Overview_Attention = method(
   'Overview.Attention',
   { ...rescues(readsShared('by_kind', 'list')), place: 'leader-or-here' },
   {
-    request: struct('AttentionRequest', { ...queryOptions }),
+    request: struct('AttentionRequest', {
+      /** Limits the report to the issues of one job. */
+      JobID: opt(str),
+      ...queryOptions,
+    }),
     reply: struct('AttentionResponse', { Attention: ptr(Attention), ...queryMeta }),
   },
 );
@@ -77,7 +81,15 @@ export const Overview_NodeMap = method('Overview.NodeMap', readsShared('node:rea
  * Set one of NodeID, JobID and AllocID.
  */
 export const Overview_Impact = method('Overview.Impact', readsShared('by_kind', 'list'), {
-  request: struct('ImpactRequest', { Action: str, NodeID: str, JobID: str, AllocID: str, ...queryOptions }),
+  request: struct('ImpactRequest', {
+    Action: str,
+    NodeID: str,
+    JobID: str,
+    AllocID: str,
+    /** For a drain: leaves out the allocations of system jobs, which keep running. */
+    IgnoreSystemJobs: opt(bool),
+    ...queryOptions,
+  }),
   reply: struct('ImpactResponse', { Impact: ptr(Impact), ...queryMeta }),
 });
 
@@ -92,7 +104,7 @@ export const Overview_Features = method('Overview.Features', readsShared('by_kin
  * nanoseconds. Each action is one entry, and those on Compose projects have the kind `app`.
  */
 export const Overview_Changes = method('Overview.Changes', readsShared('by_kind', 'list'), {
-  request: struct('ChangesRequest', { Since: int, JobID: str, ...queryOptions }),
+  request: struct('ChangesRequest', { Since: int, JobID: str, Kind: opt(str), ...queryOptions }),
   reply: struct('ChangesResponse', { Changes: list(Change), ...queryMeta }),
 });
 

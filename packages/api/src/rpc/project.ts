@@ -47,7 +47,16 @@ export const Project_Scale = method('Project.Scale', writes(anyOf('scale-job', '
 });
 /** RPC that sets values by name, or returns them to those of the files. The caller must be able to read and write the job's variable. */
 export const Project_Env = method('Project.Env', writes('read-job'), {
-  request: struct('ProjectEnvRequest', { JobID: str, Items: map(str), Unset: list(str), ...writeRequest }),
+  request: struct('ProjectEnvRequest', {
+    JobID: str,
+    Items: map(str),
+    Unset: list(str),
+    /** The number of the current release, to undo that edit of the environment instead. */
+    Undo: opt(uint),
+    /** Changes the names although other values happen to contain their present ones. */
+    IgnoreCopies: opt(bool),
+    ...writeRequest,
+  }),
   /** There is no operation if nothing has to be rolled out, or only a release can do that. */
   reply: struct('ProjectEnvResponse', { Operation: ptr(Operation), NeedsRelease: opt(bool), ...writeMeta }),
 });
@@ -59,6 +68,8 @@ export const Project_Control = method('Project.Control', writes('submit-job'), {
     Services: list(str),
     /** Keeps a restart from the services that depend on these with `restart: true`. */
     NoDeps: opt(bool),
+    /** Lets a start of all services also start a project that is down. */
+    Resume: opt(bool),
     ...writeRequest,
   }),
   reply: OperationResponse,

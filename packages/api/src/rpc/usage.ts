@@ -12,11 +12,17 @@ import {
   UsageRow,
 } from '../objects/usage.ts';
 import { lists, onNode, reads, readsObject, readsShared, toNode } from '../permissions/access.ts';
-import { bool, int, list, str, struct } from '../schema.ts';
+import { bool, int, list, opt, str, struct } from '../schema.ts';
 import { method, queryMeta, queryOptions } from './method.ts';
 
 /** The fields with which one server has another query a node that is connected to it. Both check the caller's token. */
 const viaServer = { ViaNodeID: str, ...queryOptions };
+const EndedRestarts = struct('EndedRestarts', {
+  Namespace: str,
+  JobID: str,
+  CreateIndex: int,
+  Restarts: int,
+});
 /** The reply of one node. */
 const nodeReport = {
   Points: list(UsagePoint),
@@ -25,6 +31,8 @@ const nodeReport = {
   /** Null without `Groups`. */
   Memory: list(MemoryPoint),
   Traffic: list(TrafficPoint),
+  /** For a ranking of jobs: the restarts of the last day in the allocations that have no row, such as finished ones. */
+  Ended: opt(list(EndedRestarts)),
 };
 
 const history = {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Monitors a node drain.
 
-import { type Allocation, type Impact, routes } from '@serai/api';
+import { type Allocation, failingGroups, type Impact, routes } from '@serai/api';
 import type { CommandContext } from '../command.ts';
 import type { Api } from '../connection/api.ts';
 import { hintIfInterrupted } from './interrupted.ts';
@@ -26,17 +26,6 @@ const drainImpact = (
     signal.throwIfAborted();
     return undefined;
   });
-
-/** Describes the groups whose failing instances keep a drain from stopping their healthy ones. */
-export function failingGroups(impact: Impact | undefined): string[] {
-  const lines = (impact?.Allocations ?? []).flatMap(
-    ({ Namespace, JobID, Group, Replicated, WaitsForFailing: count }) =>
-      count
-        ? `job ${JobID} (${Namespace}), group ${Group}: ${count} other ${count === 1 ? 'instance is' : 'instances are'} failing${Replicated ? '. It has a replicated volume, so only -force stops it, and no deadline' : ''}`
-        : [],
-  );
-  return [...new Set(lines)];
-}
 
 /** Describes the groups that a drain keeps running until another node has capacity for them. */
 export function roomlessGroups(impact: Impact | undefined): string[] {

@@ -77,6 +77,9 @@ function newSeries(subject: UsageSubject, saved: readonly string[] = []): Series
   };
 }
 
+const restartsOfDay = ({ rings }: Series, nowSeconds: number): number =>
+  rings.day.buckets(nowSeconds).reduce((sum, { restarts }) => sum + restarts, 0);
+
 /** A day of CPU usage, memory usage and restarts for a node's host and each of its allocations. */
 export class UsageLog {
   /** By allocation ID. The host has the ID ''. */
@@ -159,9 +162,21 @@ export class UsageLog {
     const last = series?.rings.hour.buckets(nowSeconds).at(-1);
     if (!series || !last) return undefined;
     const { Namespace, ReservedCPU, ReservedMemoryBytes, MemoryLimitBytes } = series.subject;
-    const Restarts = series.rings.day.buckets(nowSeconds).reduce((sum, { restarts }) => sum + restarts, 0);
+    const Restarts = restartsOfDay(series, nowSeconds);
     const used = { CPU: Math.round(last.cpu), MemoryBytes: last.memory, Restarts };
     return { ID: id, Name: '', Namespace, ReservedCPU, ReservedMemoryBytes, MemoryLimitBytes, ...used };
+  }
+
+  /** Returns the restarts of the day of each allocation that has any and is not `listed`, with its job. */
+  endedRestarts(
+    listed: ReadonlySet<string>,
+    nowSeconds: number,
+  ): { Namespace: string; JobID: string; CreateIndex: number; Restarts: number }[] {
+    return [...this.#series.values()].flatMap((series) => {
+      const { ID, Namespace, JobID, JobCreateIndex: CreateIndex } = series.subject;
+      const Restarts = ID === '' || listed.has(ID) ? 0 : restartsOfDay(series, nowSeconds);
+      return Restarts > 0 ? { Namespace, JobID, CreateIndex, Restarts } : [];
+    });
   }
 
   /** Returns one line of JSON per history. */

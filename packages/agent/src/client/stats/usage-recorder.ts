@@ -116,7 +116,9 @@ export class UsageRecorder {
       });
     if (subject === 'allocation' || subject === 'node')
       return make(ClientUsage_Read.reply, { Points: ids.flatMap((id) => history.history(id, range, now)) });
-    return make(ClientUsage_Read.reply, { Rows: ids.flatMap((id) => history.latest(id, now) ?? []) });
+    const Rows = ids.flatMap((id) => history.latest(id, now) ?? []);
+    const Ended = isHost ? [] : history.endedRestarts(new Set(Rows.map(({ ID }) => ID)), now);
+    return make(ClientUsage_Read.reply, { Rows, ...(Ended.length > 0 && { Ended }) });
   }
 
   get #nowSeconds(): number {

@@ -19,6 +19,8 @@ const entryOverhead = 64;
 const shortestSecret = 4;
 /** A value is recognized by this many leading characters, so a message that truncated it is redacted too. */
 const prefixLength = 16;
+/** A value that may be part of an ordinary word by chance. Redacting it there would mangle the word, and give it away. */
+const shortWord = /^[a-z]{1,7}$/;
 const placeholder = '[redacted]';
 
 /** Details that programs parse and that never contain a task's data. */
@@ -89,14 +91,22 @@ export class Redactor {
     const hidden = new Uint8Array(text.length);
     if (found.length > maxSecretsInMessage) return hidden.fill(1);
     const publicText = this.#publicText();
+    const certain = new Uint8Array(text.length);
     for (const secret of found.filter((each) => !publicText.includes(each))) {
       const prefix = secret.slice(0, prefixLength);
       for (let at = text.indexOf(prefix); at >= 0; ) {
         let length = prefix.length;
         while (length < secret.length && secret[length] === text[at + length]) length += 1;
         hidden.fill(1, at, at + length);
+        if (!shortWord.test(secret)) certain.fill(1, at, at + length);
         at = text.indexOf(prefix, at + length);
       }
+    }
+    // Not after a hyphen, where a value may follow its flag, as in `-psecret`.
+    for (const { 0: word, index } of text.matchAll(/(?<![\w-])[A-Za-z]+(?!\w)/g)) {
+      const range = [index, index + word.length] as const;
+      if (hidden.subarray(...range).includes(0) && !certain.subarray(...range).includes(1))
+        hidden.fill(0, ...range);
     }
     return hidden;
   }

@@ -9,6 +9,8 @@ import { ingressConnectionKey, ingressFailureKey } from '../routes/backends.ts';
 const reportedStreak = 3;
 /** The same for the service's own 5xx responses, of which one broken page can cause a few. */
 const reportedErrorStreak = 10;
+/** The number of paths that must fail with a 5xx status for a route to count as failing, while another path has worked. */
+const reportedErrorPaths = 3;
 /** Time in milliseconds after its last failed request for which a route is reported. It may have recovered unnoticed. */
 const rememberedMs = 300_000;
 
@@ -60,7 +62,11 @@ interface Streak {
   readonly count: number;
   readonly reason: string;
   readonly lastMs: number;
+  /** The first few paths that have failed. */
+  readonly paths: ReadonlySet<string>;
 }
+
+const pathOf = (target: string): string => target.split('?', 1)[0] ?? '';
 
 interface Routed {
   readonly spec: IngressRoute;
@@ -78,17 +84,21 @@ function outlasts({ spec, reason }: Streak, next: IngressRoute): boolean {
 export class FailingRoutes {
   readonly #clock: Clock;
   readonly #streaks = new Map<Routed, Streak>();
+  readonly #lastSuccess = new WeakMap<Routed, { readonly target: string; readonly atMs: number }>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  failed(route: Routed, reason: string): void {
-    const count = (this.#current(route)?.count ?? 0) + 1;
-    this.#streaks.set(route, { spec: route.spec, count, reason, lastMs: this.#clock.monotonicMs() });
+  failed(route: Routed, reason: string, target = ''): void {
+    const before = this.#current(route);
+    const paths = new Set([...(before?.paths ?? []), pathOf(target)].slice(0, reportedErrorPaths));
+    const count = (before?.count ?? 0) + 1;
+    this.#streaks.set(route, { spec: route.spec, count, reason, paths, lastMs: this.#clock.monotonicMs() });
   }
 
-  succeeded(route: Routed): void {
+  succeeded(route: Routed, target: string): void {
+    this.#lastSuccess.set(route, { target, atMs: this.#clock.monotonicMs() });
     if (this.#streaks.size === 0) return;
     // Those who browse a site leave its long polls behind, which may have a route of their own.
     for (const [each, { reason }] of this.#streaks)
@@ -100,11 +110,18 @@ export class FailingRoutes {
   list(): (readonly [key: string, reason: string])[] {
     return [...this.#streaks.keys()].flatMap((route) => {
       const streak = this.#current(route);
-      return streak &&
-        streak.count >= (streak.reason === serverErrorReason ? reportedErrorStreak : reportedStreak)
+      return streak && this.#isFailing(route, streak)
         ? [[ingressFailureKey(route.spec), streak.reason] as const]
         : [];
     });
+  }
+
+  /** Whether a streak stands for the whole route. One broken page says nothing about the others that have worked. */
+  #isFailing(route: Routed, { count, reason, paths, lastMs }: Streak): boolean {
+    if (reason !== serverErrorReason) return count >= reportedStreak;
+    const good = this.#lastSuccess.get(route);
+    const hasWorkingPath = good && lastMs - good.atMs <= rememberedMs && !paths.has(pathOf(good.target));
+    return count >= reportedErrorStreak && (!hasWorkingPath || paths.size >= reportedErrorPaths);
   }
 
   /** Returns a route's streak, and forgets one that is old or from before the route changed. */

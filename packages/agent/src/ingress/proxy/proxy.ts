@@ -437,9 +437,9 @@ export class IngressProxy implements KeptService<IngressProxyConfig> {
     { method, authority, target, address, route, usage, startMs }: Recorded,
     { status, backend, error = '', failure, hasResponse, respondedMs }: Outcome,
   ): void {
-    if (route && failure) this.#failing.failed(route, failure);
-    else if (route && hasResponse && status >= 500) this.#failing.failed(route, serverErrorReason);
-    else if (route && hasResponse) this.#failing.succeeded(route);
+    if (route && failure) this.#failing.failed(route, failure, target);
+    else if (route && hasResponse && status >= 500) this.#failing.failed(route, serverErrorReason, target);
+    else if (route && hasResponse) this.#failing.succeeded(route, target);
     const nowMs = this.#clock.monotonicMs();
     if (hasResponse || status >= 500) backend?.errorRate.count(status >= 500, nowMs);
     if (route) this.#traffic.count(route, status, backend && (respondedMs ?? nowMs) - startMs);

@@ -20,9 +20,17 @@ export interface FilledValue {
 /** Shorter values are not searched for in other text, where they would match by chance. */
 export const minSearchedLength = 4;
 
-/** Whether a text contains a value that is distinctive enough not to be there by chance. */
-export const hasCopy = (text: string, value: string): boolean =>
-  value.length >= minSearchedLength && !/^(true|false)$/i.test(value) && text.includes(value);
+/**
+ * Whether a text contains a value that is distinctive enough not to be there by chance. A plain word is not, if it is
+ * only part of a longer name, as `production` is of `production-uploads`.
+ */
+export function hasCopy(text: string, value: string): boolean {
+  if (value.length < minSearchedLength || /^(true|false)$/i.test(value)) return false;
+  if (!/^[a-z]{1,12}$/.test(value)) return text.includes(value);
+  return text
+    .split(/[^\w.-]+/)
+    .some((name) => name === value || (name.startsWith('-') && name.endsWith(value)));
+}
 
 /** Whether a variable item has a generated name, which may stand for another command argument in another release. */
 export const isPositionalItem = (name: string): boolean => /__COMPOSE_(SECRET|DOLLAR)/.test(name);

@@ -45,7 +45,10 @@ export function eventFilter(
     matches: (event) => {
       if (event.namespace !== '' && !visible(event)) return false;
       const keys = wanted.get(event.topic);
-      return (keys !== undefined && hasKey(keys, event)) || (ofAll !== undefined && hasKey(ofAll, event));
+      return (
+        (keys !== undefined && hasKey(keys, event)) ||
+        (ofAll !== undefined && !event.isOptIn && hasKey(ofAll, event))
+      );
     },
   };
 }

@@ -35,6 +35,8 @@ const needs: ReadonlyMap<string, Requirement> = new Map<string, Requirement>([
   ['Allocation', 'read-job'],
   ['Deployment', 'read-job'],
   ['Service', 'read-job'],
+  ['Operation', 'read-job'],
+  ['Check', 'read-job'],
   ['Node', 'node:read'],
   ['HostVolume', 'host-volume-read'],
   ['CSIVolume', 'csi-read-volume'],

@@ -11,6 +11,8 @@ export interface Event {
   readonly namespace: string;
   /** Additional IDs that a subscriber can filter by. */
   readonly filterKeys: readonly string[] | null;
+  /** Whether the topic `*` leaves it out. */
+  readonly isOptIn?: boolean;
   /** Made when the event is encoded; most events are never read. */
   readonly payload: () => Readonly<Record<string, object | boolean>>;
 }

@@ -15,6 +15,7 @@ import { variableMetadata } from '../variables/decrypt-variable.ts';
 import { aclEventOf } from './acl-events.ts';
 import type { Event } from './event.ts';
 import { eventType } from './event-type.ts';
+import { statusEvents } from './status-events.ts';
 import { volumeEvents } from './volume-events.ts';
 
 type Described = Omit<Event, 'type'>;
@@ -33,7 +34,7 @@ export function eventsOf(operations: Iterable<CommittedOperation>, state: StateR
       const described = describe(change);
       const type = described && eventType(name, change);
       if (type !== undefined && described) events.push({ ...described, type });
-      events.push(...volumeEvents(change, state, type));
+      events.push(...volumeEvents(change, state, type), ...statusEvents(change, state));
     }
   }
   return events;

@@ -36,6 +36,7 @@ interface ControlArgs extends ProjectName {
   /** Empty for all. */
   readonly Services: readonly string[];
   readonly NoDeps?: boolean;
+  readonly Resume?: boolean;
 }
 
 /** The operation behind `compose stop`, `start` and `restart`. */
@@ -51,7 +52,7 @@ function planControl(state: StateReader, run: Rollout<ControlArgs>): Change | un
   const resumes =
     current.Stop &&
     args.Action === 'start' &&
-    args.Services.length > 0 &&
+    (args.Services.length > 0 || args.Resume) &&
     projectMounts(current).every(({ Kind }) => Kind === 'host');
   const base = resumes ? withStops({ ...current, Stop: false }, () => true) : current;
 

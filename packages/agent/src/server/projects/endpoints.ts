@@ -131,6 +131,7 @@ export function projectEndpoints(context: ProjectContext): readonly Endpoint[] {
         Action,
         Services: request.Services ?? [],
         ...(request.NoDeps && { NoDeps: true }),
+        ...(request.Resume && { Resume: true }),
       };
       return startRollout(context, Action, { kind: controlKind, args, by: guard.caller });
     }),

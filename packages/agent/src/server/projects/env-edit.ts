@@ -26,6 +26,7 @@ import {
   type NameEditRow,
   type ProjectRow,
   pendingEdits,
+  type StateReader,
   touchProjectVariable,
 } from '#state';
 import type { AccessGuard } from '../authz/guard.ts';
@@ -37,6 +38,7 @@ import { storedValues } from '../jobs/project-edits.ts';
 import { ProjectValues } from '../jobs/project-values.ts';
 import type { ProjectContext } from './context.ts';
 import { type NamedItem, namedItems, nameUses } from './env-names.ts';
+import { undoingChanges } from './env-undo.ts';
 import { editEnvironment, openEditOf } from './environment.ts';
 import { projectJob } from './rollout.ts';
 
@@ -56,10 +58,6 @@ export async function editNames(
   const place = { namespace: name.Namespace, path: projectVariablePath(name.ID) };
   for (const capability of ['read', 'write'] as const) guard.demand({ on: 'variable', ...place, capability });
 
-  const given = new Map(Object.entries(request.Items ?? {}));
-  const changes = new Map<string, string | null>(given);
-  for (const each of request.Unset ?? []) changes.set(each, null);
-
   await context.keyring.settled();
   const stamp = stampFor(context);
   const { index, result } = await context.writes.write('edit project environment', (tx) => {
@@ -68,12 +66,19 @@ export async function editNames(
     if (findVariable(tx, place)?.Lock) throw new AppError('conflict', `the variable ${place.path} is locked`);
 
     const values = new ProjectValues(context, tx, project);
+    const changes = requestedChanges(tx, request, project, values);
+    const given = new Map([...changes].filter((each): each is [string, string] => each[1] !== null));
     const items = namedItems(job, project, values);
     const bound = bindingsOf(job);
     const fixed = currentRelease(project)?.Inputs.Fixed ?? [];
     const released = new Map(currentRelease(project)?.Inputs.Values);
     const stored = storedValues(project, values);
-    checkNamesAreEditable(changes, items, { job, stored, values });
+    checkNamesAreEditable(changes, items, {
+      job,
+      stored,
+      values,
+      ignoresCopies: Boolean(request.IgnoreCopies || request.Undo),
+    });
     const tooLarge = environmentSizeError(
       new Map([...stored, ...given].filter(([each]) => !isEnvFileName(each))),
     );
@@ -121,6 +126,24 @@ export async function editNames(
     return { Operation: started ?? openEditOf(tx, name, [...keys.keys()]), NeedsRelease };
   });
   return { ...result, Index: index };
+}
+
+/** @throws AppError `conflict` if the request undoes a release that can't be undone */
+function requestedChanges(
+  state: StateReader,
+  { Items, Unset, Undo }: Args<typeof Project_Env>,
+  project: ProjectRow,
+  values: ProjectValues,
+): Changes {
+  const named = [...Object.entries(Items ?? {}), ...(Unset ?? []).map((name) => [name, null] as const)];
+  if (!Undo) return new Map<string, string | null>(named);
+  if (named.length > 0) throw new AppError('invalid', 'Undo cannot be combined with Items or Unset');
+  const changes = undoingChanges(state, project, values);
+  if (Undo === project.Current && changes.size > 0) return changes;
+  throw new AppError(
+    'conflict',
+    `release ${Undo} is not the current release, or not a finished edit of the environment: set the values again instead`,
+  );
 }
 
 interface EditBasis {
@@ -195,11 +218,18 @@ const withoutValues = (project: ProjectRow, names: readonly string[]): ProjectRo
 function checkNamesAreEditable(
   changes: Changes,
   items: readonly NamedItem[],
-  { job, stored, values }: { readonly job: Job } & Pick<EditBasis, 'stored' | 'values'>,
+  {
+    job,
+    stored,
+    values,
+    ignoresCopies,
+  }: { readonly job: Job; readonly ignoresCopies: boolean } & Pick<EditBasis, 'stored' | 'values'>,
 ): void {
   const bound = new Map(itemUses(job).map((use) => [use.name, use]));
   const uses = nameUses(items);
-  const others = uses.filter(({ key, name }) => bound.has(key) && !changes.has(name));
+  const others = uses.filter(
+    ({ key, name }) => bound.has(key) && !changes.has(name) && (!ignoresCopies || isMountedFileItem(name)),
+  );
   const plainTags = plainSecretTags(job);
   const backups = new Map(tasksOf(job).map(({ Name, Backup }) => [Name, JSON.stringify(Backup)]));
   const hasUntracedUse = ({ key, text, isRecorded }: (typeof uses)[number]): boolean => {
@@ -254,6 +284,7 @@ function checkNamesAreEditable(
       throw new AppError(
         'invalid',
         `the value of ${name} is also in ${[...new Set(places)].join(', ')}: set them in one command, where "-" reads NAME=value lines from standard input, and repeat the present value of any that is unrelated`,
+        { reason: holders.some((each) => !changes.has(each)) ? undefined : 'value-copied' },
       );
   }
 }

@@ -15,6 +15,7 @@ import {
   type ServiceSchedule,
   type TaskGroup,
 } from '@serai/api';
+import { jobServices } from '#ingress';
 import {
   closedPortDetail,
   crashedDuringDeployment,
@@ -56,6 +57,7 @@ import {
   statusAt,
 } from '../overview/status/status.ts';
 import { envNamesView, namedItems } from './env-names.ts';
+import { undoingChanges } from './env-undo.ts';
 import { basisOf } from './release.ts';
 import { rollbackTargets } from './rollback.ts';
 import { projectJob } from './rollout.ts';
@@ -73,14 +75,18 @@ export function projectStub(
   statusInputs: StatusInputs,
 ): ProjectStub {
   const job = projectJob(state, project);
-  const Services = serviceReports(jobView(state, job)).map((report) => serviceView(report, statusInputs));
+  const Services = withUnservedRoutes(
+    serviceReports(jobView(state, job)).map((report) => serviceView(report, statusInputs)),
+    { job, project, routes: statusInputs.routes },
+  );
   const deployment = deploymentOfVersion(state, job);
   const isStopped =
     job.Stop ||
     (Services.some(({ IsStopped }) => IsStopped) &&
       Services.every(({ Count, RunsOnce, Schedule }) => RunsOnce || (Count === 0 && !Schedule?.NextRun)));
-  const isFine = ({ Status = '', RunsOnce }: ProjectService): boolean =>
-    ['healthy', 'completed', 'stopped', 'scheduled'].includes(Status) || (RunsOnce && Status === 'starting');
+  const isFine = ({ Status = '', StatusReason, RunsOnce }: ProjectService): boolean =>
+    (!StatusReason && ['healthy', 'completed', 'stopped', 'scheduled'].includes(Status)) ||
+    (RunsOnce && Status === 'starting');
   const health = Services.every(isFine) ? 'healthy' : 'unhealthy';
   return {
     Namespace: job.Namespace,
@@ -90,6 +96,27 @@ export function projectStub(
     Services,
     Release: project.Current,
   };
+}
+
+/** Gives a reason to each service that is stopped or scaled to zero while the ingress publishes it, unless it has a profile. */
+function withUnservedRoutes(
+  services: readonly ProjectService[],
+  {
+    job,
+    project,
+    routes,
+  }: { readonly job: Job; readonly project: ProjectRow } & Pick<StatusInputs, 'routes'>,
+): ProjectService[] {
+  const optional = currentRelease(project)?.Inputs.Optional ?? [];
+  return services.map((each) => {
+    if (job.Stop || each.Status !== 'stopped' || each.Count > 0 || optional.includes(each.Group)) return each;
+    const names = jobServices(job).flatMap(({ service, group }) =>
+      group.Name === each.Name ? service.Name : [],
+    );
+    const unserved = routes.filter(({ Service, Backends }) => names.includes(Service) && !Backends?.length);
+    const [url] = routeUrls(unserved, job);
+    return url ? { ...each, StatusReason: `no instance serves ${url}` } : each;
+  });
 }
 
 function serviceView(report: ServiceReport, observed: Observations): ProjectService {
@@ -174,6 +201,7 @@ export function projectView(state: StateReader, project: ProjectRow, viewInputs:
       exchangedVolumeLines(job, each.job),
     ]),
   );
+  const undone = undoingChanges(state, project, viewInputs.values);
   return {
     ...projectStub(state, project, viewInputs),
     Releases: project.Releases.toReversed().map(
@@ -181,6 +209,7 @@ export function projectView(state: StateReader, project: ProjectRow, viewInputs:
         ...release,
         DeploymentID: deploymentOfVersion(state, { ...job, Version: release.JobVersion })?.ID ?? '',
         CanRollBack: targets.has(release.Number),
+        ...(release.Number === project.Current && undone.size > 0 && { UndoNames: [...undone.keys()] }),
         ...(targets.get(release.Number)?.length ? { LeftData: targets.get(release.Number) ?? [] } : {}),
       }),
     ),

@@ -13,9 +13,10 @@ import {
   Usage_TopNodes,
   Usage_TopWorkloads,
   type UsageHistory,
-  type UsageRow,
+  UsageRow,
 } from '@serai/api';
 import { AppError } from '#base';
+import { isSameJob } from '#model';
 import type { AllocOutline, StateReader } from '#state';
 import type { AccessGuard } from '../authz/guard.ts';
 import { type AskNodesContext, askNodes } from '../cluster/ask-nodes.ts';
@@ -57,6 +58,10 @@ interface RankingSources {
     row: UsageRow,
     nodeId: string,
   ) => Pick<UsageRow, 'ID' | 'Name' | 'Namespace'> | undefined;
+  /** The nodes that are only asked for the restarts of finished allocations, and don't count as missing. */
+  readonly former?: readonly string[];
+  /** Whether the restarts of a job's finished allocations count. */
+  readonly countsEnded?: (job: NonNullable<NodeUsageReport['Ended']>[number]) => boolean;
 }
 
 type Sources<A, S> = (state: StateReader, args: A, guard: AccessGuard) => S;
@@ -141,13 +146,23 @@ function workloadSources(
     .filter(isListed)
     .map(({ ID, NodeID }) => ({ ID, NodeID }));
   const byNode = Map.groupBy(listed, ({ NodeID }) => NodeID);
+  const former = Iterator.from(By === 'job' ? state.nodes() : [])
+    .filter(({ ID, Status }) => Status === 'ready' && !byNode.has(ID) && [ID, ''].includes(ViaNodeID))
+    .take(maxFormerUsageNodes)
+    .map(({ ID }) => ID)
+    .toArray();
   return {
     queries: new Map(
-      [...byNode].map(([id, allocs]) => [
+      [...byNode.keys(), ...former].map((id) => [
         id,
-        { Subject: 'allocations', AllocIDs: allocs.map(({ ID }) => ID) },
+        { Subject: 'allocations', AllocIDs: byNode.get(id)?.map(({ ID }) => ID) ?? [] },
       ]),
     ),
+    former,
+    countsEnded: (ended) => {
+      const job = By === 'job' ? state.job(ended.Namespace, ended.JobID) : undefined;
+      return job !== undefined && !job.Stop && isSameJob(job, ended) && isVisible(job);
+    },
     identify: ({ ID }, nodeId) => {
       // A node can report only its own allocations.
       const alloc = state.alloc(ID);
@@ -190,12 +205,18 @@ function rankingEndpoint(
   sourcesOf: Sources<RankingRequest, RankingSources>,
 ): Endpoint {
   return endpoint(method, async (args, { guard, signal }) => {
-    const { queries, identify } = sourcesOf(context.store.snapshot(), args, guard);
+    const {
+      queries,
+      identify,
+      former = [],
+      countsEnded = () => false,
+    } = sourcesOf(context.store.snapshot(), args, guard);
     const order = usageOrder(args.Sort, args.Reverse);
     if (args.Limit < 1 || args.Limit > maxUsageRows)
       throw new AppError('invalid', `limit must be between 1 and ${maxUsageRows}`);
     const reports = await askNodesForUsage(context, queries, { method, args, signal });
-    if (args.ViaNodeID !== '') return make(method.reply, reportOf(reports, args.ViaNodeID));
+    const Ended = [...reports.values()].flatMap((report) => report.Ended ?? []).filter(countsEnded);
+    if (args.ViaNodeID !== '') return make(method.reply, { ...reportOf(reports, args.ViaNodeID), Ended });
     const rows = new Map<string, UsageRow>();
     for (const [nodeId, { Rows }] of reports)
       for (const row of Rows ?? []) {
@@ -204,9 +225,15 @@ function rankingEndpoint(
         const key = `${names.Namespace} ${names.ID}`;
         rows.set(key, addUsage(rows.get(key), { ...row, ...names }));
       }
+    for (const { Namespace, JobID: ID, Restarts } of Ended) {
+      const key = `${Namespace} ${ID}`;
+      const row = rows.get(key) ?? make(UsageRow, { ID, Name: ID, Namespace });
+      rows.set(key, { ...row, Restarts: row.Restarts + Restarts });
+    }
+    const missing = [...queries.keys()].filter((id) => !reports.has(id) && !former.includes(id));
     const Rows = [...rows.values()].sort(order).slice(0, args.Limit);
     return make(method.reply, {
-      Ranking: { Rows, Total: rows.size, MissingNodes: queries.size - reports.size },
+      Ranking: { Rows, Total: rows.size, MissingNodes: missing.length },
     });
   });
 }
@@ -214,7 +241,7 @@ function rankingEndpoint(
 /** What one node reports about its recorded usage. */
 type NodeUsageReport = Pick<
   ReplyOf<typeof ClientUsage_Read>,
-  'Points' | 'Tasks' | 'Rows' | 'Memory' | 'Traffic'
+  'Points' | 'Tasks' | 'Rows' | 'Memory' | 'Traffic' | 'Ended'
 >;
 
 /** What to request from each node, by node ID. */

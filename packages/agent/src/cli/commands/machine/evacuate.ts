@@ -1,14 +1,21 @@
 // SPDX-License-Identifier: MPL-2.0
 // Moves the volumes and allocations off a running machine that is being removed.
 
-import { type MachineRemovalPlan, routes } from '@serai/api';
+import {
+  failingGroups,
+  interruptionWarnings,
+  type MachineRemovalPlan,
+  routes,
+  soleRoleWarnings,
+  strandedWarnings,
+} from '@serai/api';
 import { AppError } from '#base';
 import type { CommandContext } from '../../command.ts';
 import type { Api } from '../../connection/api.ts';
-import { DrainMonitor, failingGroups } from '../../monitor/drain-monitor.ts';
+import { DrainMonitor } from '../../monitor/drain-monitor.ts';
 import { shortId } from '../../output/format.ts';
 import { drainWithVolumes, volumesToDrain } from '../backup/drain.ts';
-import { interrupted, soleRoles, stranded } from '../node/drain.ts';
+import { warningLines } from '../node/drain.ts';
 
 /** Milliseconds that load balancers get to notice a drained ingress before it stops. */
 const balancerDelayMs = 15_000;
@@ -30,8 +37,11 @@ export async function previewEvacuation(api: Api, nodeId: string): Promise<Evacu
   const waits = failingGroups(impact).map((line) => `The removal waits for ${line}.`);
   const following = volumes.flatMap(({ AllocIDs }) => AllocIDs ?? []);
   return {
-    notes: [...moves, ...interrupted(impact), ...waits],
-    outages: [...soleRoles(impact), ...stranded(impact, following, 'they go down, or hold up the removal')],
+    notes: [...moves, ...warningLines(interruptionWarnings(impact)), ...waits],
+    outages: warningLines([
+      ...soleRoleWarnings(impact),
+      ...strandedWarnings(impact, following, 'they go down, or hold up the removal'),
+    ]),
   };
 }
 

@@ -1,6 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { type Impact, type NodeListStub, routes } from '@serai/api';
+import {
+  type DrainWarning,
+  interruptionWarnings,
+  type NodeListStub,
+  routes,
+  soleRoleWarnings,
+  strandedWarnings,
+  weakenedWarnings,
+} from '@serai/api';
 import { UsageError } from '#base';
 import { type CommandContext, defineCommand, type FlagsOf } from '../../command.ts';
 import { type Api, connect } from '../../connection/api.ts';
@@ -8,7 +16,7 @@ import { findNode } from '../../connection/find.ts';
 import { attempting } from '../../failure.ts';
 import type { Flags } from '../../flags.ts';
 import { confirmNamedLoss, confirmUnnamedLoss, previewLoss } from '../../guard.ts';
-import { DrainMonitor, failingGroups } from '../../monitor/drain-monitor.ts';
+import { DrainMonitor } from '../../monitor/drain-monitor.ts';
 import { drainWithVolumes, volumesToDrain } from '../backup/drain.ts';
 import { localNodeId } from './target.ts';
 
@@ -59,13 +67,19 @@ The command monitors the drain until it ends. Interrupting it does not cancel th
       await confirm(context, node, flags.bool('enable') ? 'enable' : 'disable');
     const volumes = flags.bool('move-volumes') ? await volumesToDrain(api, node.ID) : [];
     if (flags.bool('enable')) {
-      const reading = api.client.value(routes.overview.impact, { query: { action: 'drain', node: node.ID } });
+      const query = { action: 'drain', node: node.ID, ignore_system: flags.bool('ignore-system') };
+      const reading = api.client.value(routes.overview.impact, { query });
       const impact = await previewLoss(context, reading, flags.bool('yes'));
       const following = volumes.flatMap(({ AllocIDs }) => AllocIDs ?? []);
-      for (const line of [...soleRoles(impact), ...interrupted(impact)]) context.ui.warn(line);
-      const outages = stranded(impact, following);
+      for (const line of warningLines([...soleRoleWarnings(impact), ...interruptionWarnings(impact)]))
+        context.ui.warn(line);
+      const outages = strandedWarnings(impact, following);
       const guard = outages.length > 0 ? confirmUnnamedLoss : confirmNamedLoss;
-      await guard(context, [...outages, ...weakened(impact, flags)], flags.bool('yes'));
+      await guard(
+        context,
+        warningLines([...outages, ...weakenedWarnings(impact, deadlineMs(flags))]),
+        flags.bool('yes'),
+      );
     }
     if (!flags.bool('monitor') || flags.bool('enable') || flags.bool('disable')) {
       if (volumes.length === 0) await change(api, node, flags);
@@ -101,56 +115,13 @@ function check(flags: FlagsOf<typeof command>, args: readonly string[]): void {
     throw new UsageError('Node ID must be specified if -self isn’t being used');
 }
 
-/** Names the allocations that a drain would stop although no other node has capacity for them. */
-export function stranded(
-  impact: Impact | undefined,
-  followingVolumes: readonly string[],
-  fate = 'the drain takes them down, by its deadline at the latest',
-): string[] {
-  const waiting = (impact?.Allocations ?? []).filter(
-    ({ ID, Fate, Replicated }) => Fate === 'waits' && !Replicated && !followingVolumes.includes(ID),
-  );
-  const lines = waiting.map(
-    ({ Namespace, JobID, Group, Why }) => `  job ${JobID} (${Namespace}), group ${Group}: ${Why}`,
-  );
-  const hint = waiting.some(({ Why }) => Why.includes('volume'))
-    ? ['To take their volumes along, add -move-volumes.']
-    : [];
-  return lines.length === 0 ? [] : [`No other node can run these, so ${fate}:`, ...new Set(lines), ...hint];
-}
-
-/** Says what stays on the machine, and is lost while it is off. */
-export function soleRoles(impact: Impact | undefined): string[] {
-  const lines: string[] = [];
-  if (impact?.OnlyServer)
-    lines.push('This node is the only server: while it is off, nothing can be deployed or rescheduled.');
-  if (impact?.OnlyIngress)
-    lines.push('This node is the only ingress: while it is off, no published site is reachable.');
-  return lines;
-}
-
-/** Names the services that are down while they move. */
-export function interrupted(impact: Impact | undefined): string[] {
-  const lines = (impact?.Allocations ?? []).flatMap(({ Namespace, JobID, Group, StopsFirst }) =>
-    StopsFirst ? `  job ${JobID} (${Namespace}), group ${Group}` : [],
-  );
-  return lines.length === 0
-    ? []
-    : ['These have one instance, which stops before its replacement starts:', ...new Set(lines)];
-}
-
-/** Names the groups that have no healthy instance to spare. */
-function weakened(impact: Impact | undefined, flags: Flags<'force' | 'no-deadline'>): string[] {
-  const groups = failingGroups(impact).map((line) => `  ${line}`);
-  const hasNoDeadline =
-    flags.bool('no-deadline') ||
-    impact?.Allocations?.every((each) => each.Replicated || !each.WaitsForFailing);
-  const until = hasNoDeadline ? 'they recover' : 'they recover or its deadline passes';
-  const effect = flags.bool('force')
-    ? 'but the drain stops them at once'
-    : `so the drain waits until ${until}`;
-  return groups.length === 0 ? [] : [`These have no healthy instances to spare, ${effect}:`, ...groups];
-}
+/** Formats the warnings before a drain. */
+export const warningLines = (warnings: readonly DrainWarning[]): string[] =>
+  warnings.flatMap(({ title, groups, needsVolumes }) => [
+    title,
+    ...groups.map((line) => `  ${line}`),
+    ...(needsVolumes ? ['To take their volumes along, add -move-volumes.'] : []),
+  ]);
 
 async function confirm({ ask }: CommandContext, node: NodeListStub, verb: string): Promise<void> {
   const name = `${JSON.stringify(node.Name)} (${node.ID})`;

@@ -27,7 +27,12 @@ remember the request. "audit search" has the complete record.`,
     const back = parseDuration(flags.text('since'));
     if (back === undefined || back <= 0) throw new UsageError('-since takes a duration such as 2h');
     const query = { since: context.clock.nowNs() - back, job: flags.text('job') };
-    const changes = (await connect(context, flags).client.value(routes.overview.changes, { query })) ?? [];
+    const { value, meta } = await connect(context, flags).client.request(routes.overview.changes, { query });
+    const changes = value ?? [];
+    if (meta.NextToken)
+      context.ui.warn(
+        `Only the newest ${changes.length} changes are listed. Use -job, or "serai audit search".`,
+      );
     if (await printData(context, flags, { value: changes, schema: schemaOf(routes.overview.changes) }))
       return 0;
     const rows = changes.map(({ Time, Kind, Namespace, Object: name, What, Who, Why }) => [

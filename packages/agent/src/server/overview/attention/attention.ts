@@ -6,8 +6,10 @@ import { zeroTime } from '@serai/api';
 import { compareIssues, type DetailSource, type Issue, isIssueActive, toAttentionItem } from './issue.ts';
 import { severities } from './kinds.ts';
 
-/** Maximum number of issues in the attention list. The totals count all of them. */
-const maxItems = 100;
+/** Number of issues in the attention list, unless the caller asks for another. The totals count all of them. */
+const defaultItems = 100;
+/** Maximum number of issues that a caller can ask for. */
+const maxItems = 5_000;
 /** Maximum number of listed issues whose placement failure is analyzed. */
 const maxDetails = 25;
 
@@ -17,19 +19,21 @@ interface AttentionInput {
   readonly hidden: Attention['Hidden'];
   readonly nowMs: number;
   readonly details: DetailSource;
+  /** The number of issues to list, or 0 for the default. */
+  readonly limit?: number;
 }
 
 /**
  * Merges and sorts the cluster problems that need an operator's attention, and returns them as the Overview.Attention
  * response.
  */
-export function attentionOf({ issues, hidden, nowMs, details }: AttentionInput): Attention {
+export function attentionOf({ issues, hidden, nowMs, details, limit = 0 }: AttentionInput): Attention {
   const due = folded(issues, nowMs).sort(compareIssues);
   const Totals = Object.fromEntries(
     severities.map((severity) => [severity, due.filter((issue) => issue.severity === severity).length]),
   );
   const Items = due
-    .slice(0, maxItems)
+    .slice(0, limit > 0 ? Math.min(limit, maxItems) : defaultItems)
     .map(
       (issue, at): AttentionItem =>
         toAttentionItem(at < maxDetails && issue.detail ? { ...issue, ...issue.detail(details) } : issue),

@@ -35,12 +35,18 @@ const subjectOf = ({ ID, Namespace, Description }: OperationRow): Subject => ({
 const detailOf = (row: OperationRow, text: string | undefined): string =>
   (isProjectOperation(row) && text) || `its last step is "${row.Steps?.[row.Position]?.Description ?? ''}"`;
 
+/** Whether a project's release or shutdown makes an earlier restart, scaling or rollback pointless. */
+const supersedes = (later: OperationRow, { Kind, UndoError }: OperationRow): boolean =>
+  UndoError === '' &&
+  ['project-control', 'project-scale', 'project-rollback'].includes(Kind) &&
+  ['project-release', 'project-rollback', 'project-down'].includes(later.Kind);
+
 /** Reports the operations that have failed and were not repeated with success, and those that hold up a project. */
 export function operationIssues(state: StateReader): readonly Issue[] {
   const isRepeated = (row: OperationRow): boolean =>
     operationsOf(state, row.Namespace).some(
       (other) =>
-        other.Kind === row.Kind &&
+        (other.Kind === row.Kind || supersedes(other, row)) &&
         (other.Status === 'succeeded' || other.Data.Cause === 'others-unhealthy') &&
         other.ModifyIndex > row.ModifyIndex &&
         sharesLock(row, other),

@@ -9,7 +9,9 @@ import {
   clusterNamesOf,
   hasFinished,
   isProjectJob,
+  isScheduledGroup,
   isServing,
+  isStoppedGroup,
   isTerminal,
   readinessOf,
   readinessReason,
@@ -112,10 +114,19 @@ function outageOf({ state, job, allocs }: JobView, name: string): Omit<Issue, 'k
   };
 }
 
+/** Whether a group has been given no instances, rather than stopped, as one of a Compose profile is. */
+const isScaledToZero = (group: TaskGroup): boolean =>
+  group.Count === 0 && !isStoppedGroup(group) && !isScheduledGroup(group);
+
 /** Describes the outage of a route whose groups are scaled to zero or have finished. Visitors get 503 all the same. */
-const idleOutage = (job: Job): Omit<Issue, 'kind' | 'what'> => ({
+const idleOutage = (job: Job, route: IngressRoute): Omit<Issue, 'kind' | 'what'> => ({
   ...jobIssueSubject(job),
   severity: job.TaskGroups?.some(({ Count }) => Count === 0) ? 'low' : 'high',
+  // Somebody has asked for it, so it needs attention, but no notification.
+  ...(groupsNamed(job, route.Service).every(isScaledToZero) && {
+    severity: 'medium',
+    notifyFromMs: Infinity,
+  }),
   why: 'it is scaled to zero, or has exited',
   next: `start it again, or stop the ${isProjectJob(job) ? 'project' : 'job'}`,
   command: statusCommand(job),
@@ -147,7 +158,7 @@ export function unservedRouteIssues(state: StateReader, routes: readonly Ingress
     const regular = regularIngressRoutes(job, ingressSettingsRow(state).Settings);
     const [main, ...others] = same.filter((route) => regular.has(ingressRouteKey(route)));
     if (!main) return [];
-    const outage = outageOf(jobView(state, job), main.Service) ?? idleOutage(job);
+    const outage = outageOf(jobView(state, job), main.Service) ?? idleOutage(job, main);
     const address = routesText(main, others.length);
     const [backend] = main.Backends ?? [];
     if (lackOf(main) === 'degraded')

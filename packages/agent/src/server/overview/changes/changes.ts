@@ -8,7 +8,7 @@ import { diffJobs, isProjectJob, isSameJob, jobBytes } from '#model';
 import { isProjectOperation, type StateReader } from '#state';
 import { isStepOf, mergeActions, type ProjectOperation } from './actions.ts';
 
-/** Maximum number of entries in the cluster overview's timeline of recent changes. */
+/** Maximum number of entries on one page of the timeline of recent changes. */
 export const maxChanges = 300;
 /** Maximum time between a job version and the call that is credited with it, in milliseconds. */
 const sameMomentMs = 5_000;
@@ -24,6 +24,10 @@ interface ChangesQuery {
   readonly jobId: string;
   readonly namespace: string;
   readonly calls: readonly AuditEvent[];
+  /** Selects the changes that the caller may see and has asked for. */
+  readonly shows?: (of: Pick<Change, 'Kind' | 'Namespace' | 'Object'>) => boolean;
+  /** The number of entries to return. */
+  readonly count?: number;
 }
 
 /** Returns the cluster overview's timeline of recent changes, newest first. Each action is one entry. */
@@ -38,7 +42,10 @@ export function changeTimeline(state: StateReader, wanted: ChangesQuery): readon
   const ofCalls = calls(state, { ...wanted, calls: unlisted });
   const others = [...scalings(state, wanted), ...ofCalls, ...ofTables];
   const all = mergeActions(state, { versions: ofVersions, others, operations });
-  return all.sort((a, b) => (a.Time < b.Time ? 1 : a.Time > b.Time ? -1 : 0)).slice(0, maxChanges);
+  return all
+    .filter(wanted.shows ?? (() => true))
+    .sort((a, b) => (a.Time < b.Time ? 1 : a.Time > b.Time ? -1 : 0))
+    .slice(0, wanted.count ?? maxChanges);
 }
 
 /** Returns the operations on Compose projects that were open in the period. */
@@ -104,12 +111,16 @@ function versions(
     // Child jobs from periodic launches and dispatches don't count as changes.
     const isOwn = job.ParentID === '' && isWanted(wanted, { Namespace: job.Namespace, JobID: job.ID });
     if (!isOwn || atMs < wanted.sinceMs) continue;
+    // A version's entry gets one of these kinds.
+    const kinds = [isProjectJob(job) ? 'app' : 'job', 'scaling', 'deployment'];
+    if (!kinds.some((Kind) => wanted.shows?.({ Kind, Namespace: job.Namespace, Object: job.ID }) ?? true))
+      continue;
     // Versions of a purged job stay in the table while allocations refer to them.
     if (isSameJob(state.job(job.Namespace, job.ID), job)) found.push({ job, atMs });
   }
   return found
     .sort((a, b) => b.atMs - a.atMs)
-    .slice(0, maxChanges)
+    .slice(0, wanted.count ?? maxChanges)
     .map(({ job, atMs }) => {
       // A version without a token, such as an automatic rollback, was not created by a nearby token's call.
       const by = closestCall(job.NomadTokenID ? candidates : anonymous, job, atMs);

@@ -2,15 +2,19 @@
 // Overview.Changes: who did what, filtered by the caller's permissions.
 
 import { type Change, Overview_Changes, Overview_ServerCalls } from '@serai/api';
+import { AppError } from '#base';
 import type { AccessGuard } from '../../authz/guard.ts';
 import { type Endpoint, endpoint } from '../../core/endpoint.ts';
 import { queryMetaAt } from '../../core/query.ts';
 import type { OverviewContext } from '../context.ts';
-import { changeTimeline } from './changes.ts';
+import { changeTimeline, maxChanges } from './changes.ts';
 import { fetchRegionCalls, localRecentCalls } from './recent.ts';
 
 /** Default period of the change timeline, in milliseconds. */
 const usualMs = 24 * 3_600_000;
+
+/** Maximum number of changes that a page of the timeline may skip. */
+const maxChangesOffset = 3_000;
 
 /** Returns the RPC endpoints of the timeline of recent changes. */
 export function changesEndpoints(context: OverviewContext): readonly Endpoint[] {
@@ -32,7 +36,24 @@ export function changesEndpoints(context: OverviewContext): readonly Endpoint[] 
           isVisible({ Kind: Operation.split('.', 1)[0] ?? '', Namespace, Object: name }),
         ),
       };
-      return { Changes: changeTimeline(state, wanted).filter(isVisible), ...queryMetaAt(state.index) };
+      const start = Number(args.NextToken);
+      if (!Number.isInteger(start) || start < 0 || start > maxChangesOffset)
+        throw new AppError(
+          'invalid',
+          `next_token must be from an earlier page, and within the newest ${maxChangesOffset} changes: filter by job or kind`,
+        );
+      const end = start + (args.PerPage > 0 ? Math.min(args.PerPage, maxChanges) : maxChanges);
+      const all = changeTimeline(state, {
+        ...wanted,
+        shows: (each) => isVisible(each) && (!args.Kind || each.Kind === args.Kind),
+        // Several versions can make one entry.
+        count: 2 * end,
+      });
+      return {
+        ...queryMetaAt(state.index),
+        Changes: all.slice(start, end),
+        NextToken: all.length > end ? String(end) : '',
+      };
     }),
   ];
 }

@@ -112,7 +112,10 @@ function parseImpactQuery(
     guard.require('node:read');
     if (!state.node(args.NodeID)) throw new AppError('not-found', 'node not found');
     const leaving = action === 'restart' ? none : new Set([args.NodeID]);
-    return { state, action, allocs: live(state.allocsByNode(args.NodeID)), leaving, isWhole: false };
+    const allocs = live(state.allocsByNode(args.NodeID)).filter(
+      ({ Job }) => !(args.IgnoreSystemJobs && isSystemLike(Job?.Type ?? '')),
+    );
+    return { state, action, allocs, leaving, isWhole: false };
   }
   if (args.JobID !== '') {
     const namespace = namespaceOf(args);

@@ -40,15 +40,14 @@ export function explainPlacementFailure(room: CapacityReport): string {
   if (room.quota.length > 0) return `the namespace quota is exhausted: ${room.quota.join(', ')}`;
   if (room.nodes === 0) return 'there are no nodes yet';
   if (room.free > 0) return '';
-  const rules = room.obstacles
-    .filter(({ kind }) => kind !== 'resource')
-    .slice(0, maxRules)
-    .map(({ kind, text, nodes }) => obstacleText(kind, text, nodes));
+  const excluding = room.obstacles.filter(({ kind }) => kind !== 'resource');
+  const rules = excluding.slice(0, maxRules).map(({ kind, text, nodes }) => obstacleText(kind, text, nodes));
+  if (excluding.length > maxRules) rules.push(`and ${excluding.length - maxRules} more`);
   const lacking = room.shortages.map(shortageText);
-  // Each resource is available somewhere, but no node has all of them.
+  // Each resource is available somewhere, but no node has all of them, or lifting a rule would not be enough.
   const mixed = room.obstacles.filter(({ kind }) => kind === 'resource');
   const resources =
-    lacking.length > 0 || room.suitable === 0
+    lacking.length > 0 || (room.suitable === 0 && room.ways.length > 0)
       ? lacking
       : mixed.map(
           ({ text, nodes }) => `${nodesText(nodes)} ${nodes === 1 ? 'has' : 'have'} too little ${text}`,

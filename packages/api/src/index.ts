@@ -28,6 +28,7 @@ export * from './objects/csi-plugin.ts';
 export * from './objects/csi-volume.ts';
 export * from './objects/deployment.ts';
 export * from './objects/diff.ts';
+export * from './env-file-line.ts';
 export * from './objects/drain-warnings.ts';
 export * from './objects/egress.ts';
 export { EtcdStatus } from './objects/etcd.ts';

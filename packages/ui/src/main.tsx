@@ -5,7 +5,7 @@ import { render } from 'preact';
 import { App, preloadPage } from './app/app.tsx';
 import { interceptLinks } from './app/location.ts';
 import { prefetch } from './app/session/early.ts';
-import { loadInitialSession } from './app/session/start.ts';
+import { loadInitialSession } from './app/initial-session.ts';
 import { applyTheme } from './design/index.ts';
 import { pages } from './pages/list.ts';
 

@@ -10,7 +10,7 @@ export { defaultCpuMhz } from './convert/service.ts';
 export { type ConvertedStack, releaseOptionsOf } from './convert/stack.ts';
 export { copyFromBackup, copyFromContainer, copyIntoContainer } from './copy/copy.ts';
 export { readLocalDockerSettings } from './docker/local-settings.ts';
-export { envFileLine, parseEnvFile } from './read/env-file.ts';
+export { parseEnvFile } from './read/env-file.ts';
 export { composeNames } from './read/names.ts';
 export {
   composeEnvFiles,

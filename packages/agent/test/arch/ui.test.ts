@@ -67,9 +67,13 @@ test('layers import only from lower layers', () => {
   );
 });
 
-test('the files form no import cycle', () => {
-  assert.deepEqual(cyclesOf(new Map(product.map(({ path, imports }) => [path, new Set(imports)]))), []);
-});
+for (const [name, nodeOf] of [['files', (path: string): string => path], ['directories', dirname]] as const)
+  test(`the ${name} form no import cycle, type imports included`, () => {
+    const graph = new Map<string, Set<string>>();
+    for (const { path, imports } of product)
+      graph.set(nodeOf(path), new Set([...(graph.get(nodeOf(path)) ?? []), ...imports.map(nodeOf)]));
+    assert.deepEqual(cyclesOf(graph), []);
+  });
 
 test('page areas do not import each other', () => {
   const areaOf = (path: string): string => path.split('/').slice(0, 2).join('/');

@@ -51,3 +51,7 @@ export const DeploymentStatusUpdate = struct('DeploymentStatusUpdate', {
   StatusDescription: str,
 });
 export interface DeploymentStatusUpdate extends Static<typeof DeploymentStatusUpdate> {}
+
+/** Whether a deployment has a group with too few healthy canaries to be promoted. */
+export const lacksHealthyCanaries = ({ TaskGroups }: Pick<Deployment, 'TaskGroups'>): boolean =>
+  Object.values(TaskGroups ?? {}).some((each) => !each.Promoted && each.HealthyAllocs < each.DesiredCanaries);

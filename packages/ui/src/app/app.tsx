@@ -25,8 +25,8 @@ import type { PageEntry, PageProps } from './page.ts';
 import { ProblemNotice, problemMessage } from './problem.tsx';
 import { findPage, type RouteMatch } from './router.ts';
 import { type CurrentUser, client, fetchCurrentUser, onSessionExpired, signOut } from './session/session.ts';
-import { SignInForm, SignInPage } from './session/sign-in.tsx';
-import { type InitialSession, loadInitialSession } from './session/start.ts';
+import { SignInForm, SignInPage } from './sign-in.tsx';
+import { type InitialSession, loadInitialSession } from './initial-session.ts';
 
 /** Delay before the session is requested again from an agent that did not respond, in milliseconds. */
 const retryMs = 2_000;

@@ -13,7 +13,7 @@ import { navigate, region, to, useLocation } from './location.ts';
 import { Navigation } from './navigation.tsx';
 import type { PageEntry } from './page.ts';
 import { usePermissions } from './permissions.ts';
-import { SearchPalette } from './search/palette.tsx';
+import { SearchPalette } from './search-palette.tsx';
 import type { CurrentUser } from './session/session.ts';
 import { SettingsDialog } from './settings.tsx';
 import { ShortcutsDialog } from './shortcuts-dialog.tsx';

@@ -1,19 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
-// Builds and parses all URLs of the UI. The base path comes from the script's URL, so the UI works under any proxy path.
+// Builds and parses all URLs of the UI.
 
 import { useEffect, useState } from 'preact/hooks';
+import { apiRoot, region, rootPath } from './session/address.ts';
 
-/** Base URL of the UI, such as `https://host/prefix/ui/`. Scripts are in its `assets` directory. */
-const uiRoot = new URL('..', import.meta.url);
-const rootPath = uiRoot.pathname;
-/** Path prefix of the HTTP API: the part before `/v1/`, or '' without a proxy prefix. */
-export const apiRoot = rootPath.replace(/\/ui\/$/, '');
+export { region };
 
 /** URL query parameters. Empty and undefined values are omitted. */
 export type UrlQuery = Readonly<Record<string, string | undefined>>;
-
-/** Returns the cluster region that the web UI's URL selects, or '' for the agent's own. Every link preserves it. */
-export const region = (): string => new URLSearchParams(globalThis.location?.search).get('region') ?? '';
 
 /** Builds a link to a UI page, such as `to('jobs', { status: 'running' })`. Encode IDs with `encodePathSegment`. */
 export function to(path: string, query: UrlQuery = {}): string {

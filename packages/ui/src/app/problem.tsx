@@ -5,6 +5,7 @@ import { ApiError, hasApiReason } from '@serai/api';
 import type { JSX } from 'preact';
 import { Button, EmptyState, Notice } from '../design/index.ts';
 import { designStrings } from '../strings/design.ts';
+import { readableErrors } from '../strings/error-list.ts';
 import { problemStrings as strings } from '../strings/problems.ts';
 
 /** The title and hint with which the web UI describes a failed API request. */
@@ -26,7 +27,7 @@ export function describeProblem(error: unknown): Problem {
       detail: error instanceof Error ? error.message : String(error),
     };
   }
-  const detail = error.text.trim();
+  const detail = readableErrors(error.text.trim());
   switch (error.status) {
     case 401:
     case 403: {

@@ -27,3 +27,4 @@ export { applyTheme, getPreference, setPreference, usePreference } from './prefe
 export { type Column, Pager, type Sort, Table } from './table.tsx';
 export { Time } from './time.tsx';
 export { type ChartMark, TimeChart } from './time-chart.tsx';
+export { useClipped } from './clipped.tsx';

@@ -11,17 +11,19 @@ export interface EventFilter {
 }
 
 const work = ['Job', 'Allocation', 'Deployment', 'Evaluation'] as const;
+const status = [...work, 'Check', 'Service'] as const;
 
 /** Event topics by the first part of a route's name. Other routes have no events. */
 const topics: Readonly<Record<string, readonly string[]>> = {
   jobs: work,
-  project: work,
+  project: [...status, 'Operation'],
+  operation: ['Operation'],
   allocations: ['Allocation'],
   deployments: ['Deployment', 'Allocation'],
   evaluations: ['Evaluation'],
   nodes: ['Node'],
   'node-pools': ['NodePool', 'Node'],
-  services: ['Service'],
+  services: ['Service', 'Check'],
   scaling: ['Job', 'Deployment'],
   operator: [...work, 'Node'],
   overview: [...work, 'Node'],
@@ -29,7 +31,10 @@ const topics: Readonly<Record<string, readonly string[]>> = {
 
 const byRoute: Readonly<Record<string, readonly string[]>> = {
   'nodes.allocations': ['Allocation'],
-  'overview.jobs': work,
+  'overview.jobs': status,
+  'overview.attention': [...status, 'Operation', 'Node'],
+  'ingress.status': ['Job', 'Service', 'Check', 'Node'],
+  'services.checks': ['Check', 'Allocation'],
   // So that the first sample appears as soon as the allocation runs.
   'usage.allocation': ['Allocation'],
   'usage.job': ['Deployment'],
@@ -66,7 +71,7 @@ export function matchesFilter({ topics: wanted, id }: EventFilter, event: LiveEv
   return id === undefined || event.key === id || event.keys.includes(id);
 }
 
-/** Routes whose responses depend on health checks, namespaces or roles, which no subscribed event covers. */
+/** Routes whose responses also depend on what no event covers: the time, heartbeats, failing requests, namespaces or roles. */
 const polled: ReadonlySet<string> = new Set([
   'overview.attention',
   'overview.jobs',
@@ -76,7 +81,7 @@ const polled: ReadonlySet<string> = new Set([
   'namespaces.list',
   'acl-roles.list',
 ]);
-const pollMs = 5_000;
+const pollMs = 10_000;
 
 /** Returns the interval in milliseconds at which the web UI refetches an API route without an event, if it does. */
 export const pollIntervalFor = (name: string): number | undefined => (polled.has(name) ? pollMs : undefined);

@@ -9,6 +9,9 @@ import { EventFeed, type StreamState } from './stream.ts';
 /** How long a response stays cached after its last subscriber leaves, in milliseconds. This makes going back instant. */
 const cacheTtlMs = 60_000;
 
+/** The DOM events that show that somebody is using the page. */
+const inputEvents = ['pointermove', 'pointerdown', 'keydown', 'wheel'] as const;
+
 interface CacheEntry {
   readonly reader: LiveQuery<unknown>;
   readonly listeners: Set<() => void>;
@@ -77,7 +80,10 @@ export class LiveCache {
   /** Connects to the event stream. Returns the function that disconnects, and drops all cached responses. */
   start(): () => void {
     const disconnect = this.#feed.start();
+    const wake = (): void => this.#each((reader) => reader.wake());
+    for (const type of inputEvents) document.addEventListener(type, wake, { passive: true });
     return () => {
+      for (const type of inputEvents) document.removeEventListener(type, wake);
       disconnect();
       for (const { reader } of this.#kept.values()) reader.end();
       this.#kept.clear();

@@ -17,7 +17,7 @@ const eventOf = (key: string, index: number): LiveEvent => ({
   index,
 });
 
-function stage(answers: readonly (number | Error)[]): {
+function stage(answers: readonly (number | Error)[], everyMs?: number): {
   reader: LiveQuery<number>;
   reads: () => number;
   pass: (ms: number) => Promise<void>;
@@ -32,7 +32,7 @@ function stage(answers: readonly (number | Error)[]): {
       return answer instanceof Error ? Promise.reject(answer) : Promise.resolve({ value: answer, meta });
     },
     filter: eventFilterFor('jobs.get', { id: 'web' }),
-    everyMs: undefined,
+    everyMs,
     now: () => now,
     after: (ms, run) => {
       const timer = { at: now + ms, run };
@@ -103,4 +103,21 @@ test('nothing is fetched while the page is hidden, and fetching resumes immediat
   assert.equal(reads(), 1);
   void reader.resume();
   assert.equal(reads(), 2);
+});
+
+test('an idle tab polls ever less often, and an event or input does not wait for the next poll', async () => {
+  const { reader, reads, pass } = stage([1], 10_000);
+  const readsIn = async (seconds: number): Promise<number> => {
+    const before = reads();
+    for (let second = 0; second < seconds; second++) await pass(1000);
+    return reads() - before;
+  };
+  await reader.retry();
+  assert.equal(await readsIn(25), 2);
+  await readsIn(575);
+  assert.equal(await readsIn(600), 5);
+  reader.wake();
+  assert.equal(await readsIn(11), 2);
+  reader.handleEvents([eventOf('web', 12)]);
+  assert.equal(await readsIn(2), 1);
 });

@@ -14,6 +14,10 @@ export const batchMs = 250;
 export const minIntervalMs = 1000;
 /** Slow queries are refetched less often: at least this multiple of their duration apart. */
 const backoffFactor = 4;
+/** Polling slows down to this share of the time since the last event, write or input, so that an idle tab is quiet. */
+const idleShare = 0.5;
+/** It slows down to at most this multiple of its interval. */
+const maxSlowdown = 12;
 const retryMs = [1000, 2000, 5000, 10_000] as const;
 
 /** The latest value and error of an API response that the web UI refreshes automatically. */
@@ -55,6 +59,9 @@ export class LiveQuery<T> {
   #retry = false;
   #paused = false;
   #cancel: (() => void) | undefined;
+  /** When the planned fetch starts. */
+  #dueMs = 0;
+  #activeMs = 0;
 
   constructor(parts: LiveQueryDependencies<T>) {
     this.#parts = parts;
@@ -71,12 +78,22 @@ export class LiveQuery<T> {
 
   handleEvents(events: readonly LiveEvent[]): void {
     const { filter } = this.#parts;
-    if (filter && events.some((event) => event.index > this.#index && matchesFilter(filter, event)))
+    if (filter && events.some((event) => event.index > this.#index && matchesFilter(filter, event))) {
+      this.#activeMs = this.#parts.now();
       this.#plan(batchMs);
+    }
+  }
+
+  /** Returns to the full polling rate, because somebody is using the page. */
+  wake(): void {
+    const { everyMs, now } = this.#parts;
+    this.#activeMs = now();
+    if (everyMs !== undefined && this.#cancel) this.#plan(this.#startedMs + everyMs - now());
   }
 
   /** Refetches now, after missed events or a write. */
   async retry(): Promise<void> {
+    this.#activeMs = this.#parts.now();
     this.#cancel?.();
     this.#cancel = undefined;
     if (this.#reading) this.#retry = true;
@@ -101,14 +118,19 @@ export class LiveQuery<T> {
     this.#reading?.abort();
   }
 
+  /** Plans a fetch, unless an earlier one is planned. */
   #plan(ms: number): void {
-    if (this.#cancel || this.#paused) return;
+    if (this.#paused) return;
     if (this.#reading) {
       this.#retry = true;
       return;
     }
     const gap = Math.max(minIntervalMs, this.#tookMs * backoffFactor);
-    const wait = Math.max(ms, this.#startedMs + gap - this.#parts.now());
+    const now = this.#parts.now();
+    const wait = Math.max(0, ms, this.#startedMs + gap - now);
+    if (this.#cancel && this.#dueMs <= now + wait) return;
+    this.#cancel?.();
+    this.#dueMs = now + wait;
     this.#cancel = this.#parts.after(wait, () => {
       this.#cancel = undefined;
       void this.#read();
@@ -121,7 +143,8 @@ export class LiveQuery<T> {
     this.#reading = abort;
     this.#retry = false;
     this.#startedMs = now();
-    let wait = everyMs;
+    const idleMs = now() - this.#activeMs;
+    let wait = everyMs && Math.min(Math.max(everyMs, idleMs * idleShare), everyMs * maxSlowdown);
     try {
       const { value, meta } = await read(abort.signal);
       this.#state = { value, nextToken: meta.NextToken, first: false };

@@ -34,7 +34,7 @@ export interface LiveResult<T> extends QueryState<T> {
  * trigger a refetch.
  */
 export interface LiveOptions {
-  /** Polling interval in milliseconds, for data that has no events, such as memory usage. */
+  /** Polling interval in milliseconds, for data that has no events, such as memory usage. It grows while the tab is idle. */
   readonly everyMs?: number;
   /** ID of the object that a list is limited to. Events about other objects are ignored. */
   readonly about?: string;

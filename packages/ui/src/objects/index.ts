@@ -4,7 +4,7 @@
 export { AllocationTable, shortId } from './allocation-table.tsx';
 export { ConfirmDeletion, useWriteGuard } from './change-impact.tsx';
 export { ChangeLine, changeKey, isNamespacedKind } from './change-line.tsx';
-export { changeCount, diffSummary } from './diff-lines.ts';
+export { changeCount, diffSummary } from './diff/diff-lines.ts';
 export { evaluationColumns } from './evaluation-columns.tsx';
 export { imageName, imageReference } from './image-name.ts';
 export { isEventIssue, issueTone } from './issues.ts';
@@ -15,7 +15,7 @@ export { RevertJob } from './job-actions/revert.tsx';
 export { rescheduleJob, StartJobButton } from './job-actions/start.tsx';
 export { StopJob } from './job-actions/stop.tsx';
 export type { JobTarget } from './job-actions/target.ts';
-export { JobDiffView } from './job-diff.tsx';
+export { JobDiffView } from './diff/job-diff.tsx';
 export { Loaded } from './loaded.tsx';
 export { NamespaceFilter } from './namespace-filter.tsx';
 export { CancelOperation, operationActivity, operationBadge, statusBadge } from './operation.tsx';

@@ -3,48 +3,38 @@
 
 import { pageTitles } from './pages.ts';
 
-/** UI strings of the form that generates and runs a job for a container image. */
+/** UI strings of the form that generates and releases a Compose file for a container image. */
 export const firstAppStrings = {
   title: pageTitles.newApp,
-  intro: 'Runs a container image as a job. You can change everything later in the job file.',
+  intro: 'Runs a container image as an app. To change it later, save the Compose file, and run “serai compose up”.',
   name: 'Name',
   image: 'Image',
   port: 'Port',
   portHint: 'The port that the app listens on in its container.',
-  checkPath: 'Health check path',
-  checkPathHint: 'Must respond with 2xx. Leave it empty to check only that the port is open.',
   host: 'Host name',
   hostHint:
     'The ingress serves the app under this name, with HTTPS. Point its DNS record at an ingress node.',
-  memory: 'Memory (MiB)',
+  memory: 'Memory limit (MiB)',
   secretName: 'Secret name',
   secretNameHint: 'The environment variable that the app reads.',
   secretValue: 'Secret value',
   secretValueHint: 'Stored encrypted in a variable, never in the job.',
   volumePath: 'Volume path',
   volumePathHint: 'A directory in the container whose data outlives it.',
-  volumeOwner: 'Volume owner',
-  volumeOwnerHint: 'The user ID that the image runs as, if not root.',
   invalid: {
     name: 'Use up to 50 lowercase letters, digits and hyphens, starting and ending with a letter or digit.',
     image: 'Enter an image, such as nginx:1.27.',
     port: 'Enter a port from 1 to 65535.',
-    checkPath: 'Enter a path that starts with /, without spaces or quotes.',
     host: 'Enter a host name such as shop.example.com, without https:// or a path.',
     memory: 'Enter a whole number of at least 16.',
     secretName: 'Use letters, digits and underscores, such as DB_PASSWORD.',
     secretValue: 'Enter the value, or remove the secret’s name.',
     volumePath: 'Enter an absolute path, such as /data.',
-    volumeOwner: 'Enter a numeric user ID.',
   },
-  jobFile: 'Generated job file',
+  composeFile: 'Generated Compose file',
   deploy: 'Deploy',
   deployed: (job: string): string => `Submitted ${job}`,
   exists: (job: string): string => `Job ${job} already exists. Choose another name.`,
-  createsSecret: (path: string): string => `The secret is saved in the variable ${path}.`,
-  volumeDenied: (name: string): string =>
-    `A volume path requires mount-readwrite on host volume ${name}, and host-volume-create in the namespace.`,
-  createsVolume: (name: string): string => `The host volume ${name} is created, unless it exists.`,
   variableExists: (path: string): string =>
     `Variable ${path} already exists with other values. Choose another job name, or edit or delete the variable.`,
   noNodes: 'No node can run jobs',

@@ -68,7 +68,7 @@ export const nodePageStrings = {
   drain: 'Drain',
   drainTitle: (name: string): string => `Drain ${name}?`,
   drainAction: 'Drain node',
-  drainHint: 'Its allocations migrate to other nodes, a few at a time, and it accepts no new ones.',
+  drainHint: 'The node accepts no new allocations, and those that it has leave it, a few at a time.',
   drained: (name: string): string => `Draining ${name}`,
   deadline: 'Stop remaining allocations',
   deadlines: {
@@ -115,7 +115,8 @@ export const impactStrings = {
   waits: (count: number): string => `${pluralize(count, 'allocation')} can’t be placed on another node`,
   ends: (count: number): string => `${pluralize(count, 'allocation')} will stop`,
   restarts: (count: number): string => `${pluralize(count, 'allocation')} will restart`,
-  unavailable: 'Unavailable during the migration',
+  unavailable: 'These services have no instance on another node',
+  moveVolumes: 'To take their volumes along, run “serai node drain -enable -move-volumes” instead.',
   hidden: (count: number): string =>
     `${pluralize(count, 'allocation')} that you don’t have permission to see`,
 } as const;

@@ -150,6 +150,10 @@ export const actionStrings = {
   reverted: (name: string, version: number): string => `Rolling back ${name} to version ${version}`,
   noStableVersion: 'No earlier version is stable',
   promote: 'Promote',
+  canariesUnhealthy: 'Not all canaries are healthy yet.',
+  awaitsPromotion: 'The previous version keeps serving until you promote the canaries.',
+  revertHasCanaries: 'This version starts with canaries',
+  revertHasCanariesHint: 'The current version keeps serving until you click Promote on the job’s page, which opens next.',
   promoteTitle: (name: string, version: number): string => `Promote version ${version} of ${name}?`,
   promoteImpact: (canaries: number, rest: number): string =>
     `${pluralize(canaries, 'canary is', 'canaries are')} healthy. ${pluralize(rest, 'older allocation')} will be replaced.`,
@@ -186,3 +190,6 @@ export const changeImpactStrings = {
   saveAnyway: 'Save anyway',
   canceled: 'Canceled: nothing was changed',
 } as const;
+
+/** UI strings of a list that is cut off. */
+export const clippedStrings = { more: (count: number): string => `Show ${count} more` } as const;

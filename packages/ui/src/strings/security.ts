@@ -328,7 +328,7 @@ export const variableStrings = {
 export const changeStrings = {
   title: pageTitles.changes,
   since: 'Since',
-  durations: { '1h': '1 hour', '24h': '1 day', '168h': '7 days' },
+  durations: { '1h': '1 hour', '24h': '1 day', '168h': '7 days', '2160h': '90 days' },
   kinds: 'Kind',
   anyKind: 'All kinds',
   none: 'No changes',

@@ -39,5 +39,7 @@ export const usageStrings = {
   cpuShare: 'CPU %',
   restartsToday: 'Restarts, last day',
   nothingRuns: 'Nothing is running',
+  more: 'Show more',
+  sortForRest: 'Sort by another column, or in the other direction, to see others.',
   firstRows: (shown: number, total: number): string => `Showing the first ${shown} of ${total}.`,
 } as const;

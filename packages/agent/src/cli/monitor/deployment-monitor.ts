@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Monitors a deployment until it finishes or needs manual promotion.
 
-import { type AllocListStub, type Deployment, type Evaluation, routes, unlessStatus } from '@serai/api';
+import { type AllocListStub, type Deployment, type Evaluation, lacksHealthyCanaries, routes, unlessStatus } from '@serai/api';
 import { isPromotable } from '#model';
 import type { CommandContext } from '../command.ts';
 import type { Api } from '../connection/api.ts';
@@ -28,7 +28,7 @@ export async function waitsForPromotion(
   >,
 ): Promise<boolean> {
   const open = Object.values(TaskGroups ?? {}).filter((g) => g.DesiredCanaries > 0 && !g.Promoted);
-  if (open.length === 0 || open.some((g) => g.AutoPromote || g.HealthyAllocs < g.DesiredCanaries))
+  if (open.length === 0 || open.some((g) => g.AutoPromote) || lacksHealthyCanaries({ TaskGroups }))
     return false;
   // HealthyAllocs also counts allocations that were updated in place, as after a revert during a rollout.
   const healthy = new Set(

@@ -102,17 +102,6 @@ export function parseEnvFile(
   return values;
 }
 
-/** Returns the line of an env file that gives a name exactly this value, in Docker Compose too. */
-export function envFileLine(name: string, value: string): string {
-  if (/^[\w@%+=:,./-]*$/.test(value)) return `${name}=${value}\n`;
-  if (!/['\\\r\n]/.test(value)) return `${name}='${value}'\n`;
-  const escaped = value
-    .replace(/["\\$]/g, '\\$&')
-    .replaceAll('\n', '\\n')
-    .replaceAll('\r', '\\r');
-  return `${name}="${escaped}"\n`;
-}
-
 /** `\0` and three octal digits are a character. Before anything else, Compose drops the 0. */
 const doubleQuoted = (text: string): string =>
   text.replace(/\\(?:0([0-3][0-7]{2})|(.))/gs, (pair, octal: string | undefined, char: string) => {

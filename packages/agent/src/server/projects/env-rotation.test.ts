@@ -305,7 +305,39 @@ test('a value that .env has copied into another is only set together with that',
   await reads('rotated', 'u:rotated@db');
 });
 
-test('so is one that services get only through other lines of .env, also after a release without it', async (t) => {
+test('a word that is only part of another value is no copy, and a real match can be declared unrelated', async (t) => {
+  const { cluster, project, up, set, reads } = await start(t, 'DB=production\nBUCKET=production-uploads\nA=staging\nB=staging');
+  await up({ web: { environment: ['A', 'B', 'BUCKET', 'DB'] } });
+  await set({ DB: 'shop' });
+  await assert.rejects(set({ A: 'other' }), /is also in B/);
+  await cluster.call(Project_Env, { JobID, Items: { A: 'other' }, IgnoreCopies: true });
+  await project.idle();
+  await reads('other', 'staging', 'production-uploads', 'shop');
+});
+
+test('the latest edit is undone, to an earlier edit or to the files', async (t) => {
+  const { cluster, project, up, set, reads } = await start(t, 'PW=first');
+  const current = async () => must((await project.get()).Releases?.[0], 'release');
+  const undo = async (Undo: number): Promise<void> => {
+    await cluster.call(Project_Env, { JobID, Undo });
+    await project.idle();
+  };
+  await up({ web: { environment: { MODE: 'fast', URL: 'u:${PW}@db' } } });
+  await assert.rejects(undo(1), /not a finished edit/);
+  await set({ PW: 'second', MODE: 'slow' });
+  assert.deepEqual((await current()).UndoNames?.toSorted(), ['MODE', 'PW']);
+  await undo(2);
+  await reads('fast', 'u:first@db');
+  assert.deepEqual((await project.get()).EnvNames?.map(({ IsEdited }) => IsEdited), [false, false]);
+
+  await set({ PW: 'third' });
+  await set({ PW: 'fourth' });
+  await assert.rejects(undo(4), /not the current release/);
+  await undo((await current()).Number);
+  await reads('fast', 'u:third@db');
+});
+
+test('a value that services get only through other lines of .env is only set together with those, also after a release without it', async (t) => {
   const { project, write, upFromCluster, set, reads } = await start(
     t,
     'PW=old\nURL=u:${PW}@db\nDSN=${URL}/a',

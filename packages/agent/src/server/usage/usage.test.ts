@@ -46,6 +46,7 @@ test('usage is summed over nodes, an unresponsive node is reported, and a node r
     }),
   );
   const allocs = cluster.live('web');
+  const CreateIndex = cluster.state.job('default', 'web')?.CreateIndex ?? 0;
   const Time = Math.floor(cluster.clock.nowMs() / 20_000) * 20;
   for (const { id: NodeID } of nodes.slice(1)) {
     const client = new FakeRpc();
@@ -53,7 +54,9 @@ test('usage is summed over nodes, an unresponsive node is reported, and a node r
       assert.equal(AuthToken, '');
       return make(ClientUsage_Read.reply, {
         Points: [Time, Time + 1, Time + 7200].map((at) => make(UsagePoint, { Time: at, CPU: 10 })),
-        Rows: allocs.map(({ ID }) => make(UsageRow, { ID, CPU: 10 })),
+        Rows: allocs.map(({ ID }) => make(UsageRow, { ID, CPU: 10, Restarts: 1 })),
+        // The second is from a purged job of the same name.
+        Ended: [CreateIndex, CreateIndex - 1].map((CreateIndex) => ({ Namespace: 'default', JobID: 'web', CreateIndex, Restarts: 15 })),
       });
     });
     const caller = cluster.server.localCaller({ reverse: client });
@@ -67,6 +70,7 @@ test('usage is summed over nodes, an unresponsive node is reported, and a node r
   assert.deepEqual([History.Points?.map(({ CPU }) => CPU), History.MissingNodes], [[20], 1]);
   const { Ranking } = await cluster.call(Usage_TopWorkloads, { By: 'job', Sort: 'cpu', Limit: 5 });
   assert.deepEqual([Ranking.Rows?.map(({ ID, CPU }) => [ID, CPU]), Ranking.MissingNodes], [[['web', 20]], 1]);
+  assert.equal(Ranking.Rows?.[0]?.Restarts, 32);
 
   const forServer = await cluster.call(Usage_Job, {
     ID: 'web',

@@ -3,7 +3,7 @@
 
 import { ApiClient, ApiError, routes, uiHeader } from '@serai/api';
 import { signInStrings as strings } from '../../strings/frame.ts';
-import { apiRoot, region } from '../location.ts';
+import { apiRoot, region } from './address.ts';
 import { clearPrefetched } from './early.ts';
 import { fetchTransport } from './fetch-transport.ts';
 

@@ -4,7 +4,7 @@
 import { type Impact, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { linkTo, ProblemNotice } from '../../app/index.ts';
-import { Loading, Notice } from '../../design/index.ts';
+import { Loading, Notice, useClipped } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { actionStrings as strings } from '../../strings/objects.ts';
 import type { JobTarget } from './target.ts';
@@ -20,7 +20,7 @@ export function StopImpact({ job }: { readonly job: JobTarget }): JSX.Element {
   return value ? <Hits impact={value} /> : <Loading lines={2} />;
 }
 
-/** Maximum number of active launches that are listed. */
+/** Maximum number of active launches that are listed at first. */
 const maxNamed = 8;
 
 /** Lists the launches of a periodic or parameterized job that keep running when it is stopped. */
@@ -29,19 +29,21 @@ export function ActiveLaunches({ job }: { readonly job: JobTarget }): JSX.Elemen
   const { value, error, first } = useLive(routes.jobs.list, {
     options: { namespace: job.Namespace, filter },
   });
+  const launches = value ?? [];
+  const { shown, more } = useClipped(launches, maxNamed);
   if (error !== undefined) return <ProblemNotice error={error} />;
   if (first) return <Loading lines={2} />;
-  const launches = value ?? [];
   return (
     <>
       <p>{strings.stopLaunches}</p>
       {launches.length > 0 && (
         <Notice tone="warn" title={strings.launchesContinue(launches.length)}>
-          {launches.slice(0, maxNamed).map((launch) => (
+          {shown.map((launch) => (
             <p key={launch.ID}>
               <a href={linkTo.job(launch)}>{launch.ID}</a>
             </p>
           ))}
+          {more}
         </Notice>
       )}
     </>

@@ -3,12 +3,12 @@
 
 import { type Job, routes } from '@serai/api';
 import type { JSX } from 'preact';
-import { client, ProblemNotice, useClusterActions } from '../../app/index.ts';
-import { ConfirmDialog, Loading } from '../../design/index.ts';
+import { client, linkTo, navigate, ProblemNotice, useClusterActions } from '../../app/index.ts';
+import { ConfirmDialog, Loading, Notice } from '../../design/index.ts';
 import { useLive, usePinned } from '../../live/index.ts';
 import { inNamespace } from '../../strings/design.ts';
 import { actionStrings as strings } from '../../strings/objects.ts';
-import { JobDiffView } from '../job-diff.tsx';
+import { JobDiffView } from '../diff/job-diff.tsx';
 import { usePolicyOverride } from './policy-override.tsx';
 import { type JobTarget, jobRouteInput } from './target.ts';
 
@@ -38,6 +38,7 @@ export function RevertJob({ job, version, onClose }: RevertProps): JSX.Element {
       <ConfirmDialog
         title={strings.noStableVersion}
         action={strings.revert}
+        disabledReason={strings.noStableVersion}
         run={() => Promise.resolve()}
         onClose={onClose}
       >
@@ -48,6 +49,7 @@ export function RevertJob({ job, version, onClose }: RevertProps): JSX.Element {
   const at = (diffs.value?.Versions ?? []).findIndex(({ Version }) => Version === to);
   const diff = diffs.value?.Diffs?.[at];
   const error = known.error ?? diffs.error;
+  const hasCanaries = target?.TaskGroups?.some(({ Update }) => Update?.Canary && !Update.AutoPromote);
   const revert = (): Promise<unknown> =>
     change(
       () =>
@@ -63,7 +65,7 @@ export function RevertJob({ job, version, onClose }: RevertProps): JSX.Element {
           },
         }),
       strings.reverted(job.ID, to),
-    ).catch(override.offer);
+    ).then(() => hasCanaries && navigate(linkTo.job(job)), override.offer);
   return (
     <ConfirmDialog
       title={target ? strings.revertTitle(inNamespace(job.ID, job.Namespace), to) : strings.revert}
@@ -73,6 +75,7 @@ export function RevertJob({ job, version, onClose }: RevertProps): JSX.Element {
       run={revert}
       onClose={onClose}
     >
+      {hasCanaries && <Notice tone="warn" title={strings.revertHasCanaries}>{strings.revertHasCanariesHint}</Notice>}
       {newest && <p>{strings.revertHint(newest.Version + 1)}</p>}
       {error !== undefined && <ProblemNotice error={error} />}
       {diff ? <JobDiffView diff={diff} /> : error === undefined && diffs.first && <Loading />}

@@ -20,6 +20,7 @@ import {
 } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { CancelOperation, Loaded, operationActivity, operationBadge } from '../../objects/index.ts';
+import { readableErrors } from '../../strings/error-list.ts';
 import { operationStrings as strings } from '../../strings/operations.ts';
 import { pageTitles } from '../../strings/pages.ts';
 
@@ -31,7 +32,7 @@ export function Page({ params, query }: PageProps): JSX.Element {
   };
   const [last, setLast] = useState<Operation>();
   const ended = last?.ID.startsWith(request.params.id) ? last : undefined;
-  const result = useLive(routes.operation.get, ended ? undefined : request, { everyMs: 1_000 });
+  const result = useLive(routes.operation.get, ended ? undefined : request, { everyMs: 2_000 });
   useEffect(() => {
     if (result.value && !isOperationOpen(result.value)) setLast(result.value);
   }, [result.value]);
@@ -69,7 +70,7 @@ function Details({ operation }: { readonly operation: Operation }): JSX.Element 
         }
         actions={<CancelOperation key={ID} operation={operation} />}
       />
-      {error && <Notice tone={Status === 'canceled' ? 'off' : 'bad'} title={error} />}
+      {error && <Notice tone={Status === 'canceled' ? 'off' : 'bad'} title={readableErrors(error)} />}
       {UndoError && (
         <Notice tone="bad" title={strings.notUndone}>
           {UndoError}

@@ -45,7 +45,8 @@ export function Page({ query }: PageProps): JSX.Element {
   const result = useLive(
     routes.operation.list,
     { options: { namespace: namespace || '*' } },
-    { everyMs: 2_000 },
+    // Only the operations of apps have events.
+    { everyMs: 5_000 },
   );
   const rows = (result.value ?? []).toSorted(
     (a, b) => Number(isOperationOpen(b)) - Number(isOperationOpen(a)),

@@ -7,7 +7,8 @@ import { Badge, type Column, Section, Table, Time, type Tone } from '../../desig
 import { useLive } from '../../live/index.ts';
 import { listStrings, serviceStrings as strings } from '../../strings/lists.ts';
 
-const everyMs = 5000;
+/** Polling interval for the checks' output, in milliseconds. A change of status is an event. */
+const everyMs = 15_000;
 const tones: Readonly<Record<string, Tone>> = { success: 'good', failure: 'bad', pending: 'busy' };
 
 const columns: readonly Column<CheckQueryResult>[] = [

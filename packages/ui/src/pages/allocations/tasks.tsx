@@ -22,7 +22,7 @@ import { inNamespace } from '../../strings/design.ts';
 import { describeExit } from './events.tsx';
 import { isTerminal } from './frame.tsx';
 
-const everyMs = 2000;
+const everyMs = 5_000;
 
 interface Task {
   readonly name: string;

@@ -25,6 +25,7 @@ import {
 import { useLive } from '../../live/index.ts';
 import { CancelOperation, Loaded, operationActivity, operationBadge } from '../../objects/index.ts';
 import { releaseStrings, appStrings as strings } from '../../strings/apps.ts';
+import { readableErrors } from '../../strings/error-list.ts';
 import { operationStrings } from '../../strings/operations.ts';
 import { pageTitles } from '../../strings/pages.ts';
 import { AppCharts } from './charts.tsx';
@@ -32,6 +33,7 @@ import { Environment } from './environment.tsx';
 import { ReleaseLogs } from './logs.tsx';
 import { badgeWithProblems, ProblemList, useProblems } from './problems.tsx';
 import { Releases } from './releases.tsx';
+import { Start } from './service-actions.tsx';
 import { Services } from './services.tsx';
 import { appRouteInput, shownStatus } from './view.ts';
 import { Volumes } from './volumes.tsx';
@@ -48,7 +50,7 @@ export function Page({ params, query }: PageProps): JSX.Element {
   const work = useLive(
     routes.operation.list,
     { query: { project: ID }, options: { namespace: Namespace } },
-    { everyMs: 2_000 },
+    { about: ID },
   );
   const operations = work.value ?? [];
   const problems = useProblems(result.value);
@@ -80,9 +82,10 @@ export function Page({ params, query }: PageProps): JSX.Element {
         }
         actions={
           result.value && (
+            <>{result.value.Status === 'stopped' && <Start app={result.value} />}
             <LinkButton icon="jobs" href={linkTo.job(name)}>
               {strings.job}
-            </LinkButton>
+            </LinkButton></>
           )
         }
       >
@@ -164,6 +167,8 @@ function View({ app, view, query, operations, issues }: ViewProps): JSX.Element 
 
 function OperationNotice({ operation }: { readonly operation: Operation }): JSX.Element {
   const { tone, label } = operationBadge(operation);
+  // Reading a failure tells the servers that its starter has seen it, so that it does not become an issue.
+  useLive(routes.operation.get, operation.Status === 'failed' ? appRouteInput(operation) : undefined);
   return (
     <Notice
       tone={operation.UndoError ? 'bad' : operation.Status === 'failed' ? 'warn' : tone}
@@ -178,7 +183,7 @@ function OperationNotice({ operation }: { readonly operation: Operation }): JSX.
       }
     >
       {[
-        operation.Error,
+        readableErrors(operation.Error),
         operation.UndoError && `${operationStrings.notUndone}: ${operation.UndoError}`,
         operationActivity(operation),
       ]

@@ -40,9 +40,8 @@ export function Page({ query }: PageProps): JSX.Element {
         title={pageTitles.apps}
         actions={
           <IfPermitted anyOf={['submit-job on any namespace', 'register-job on any namespace']}>
-            <LinkButton icon="plus" href={to('jobs/run')}>
-              {strings.paste}
-            </LinkButton>
+            <LinkButton href={to('jobs/run')}>{strings.paste}</LinkButton>
+            <LinkButton icon="plus" href={to('deploy')}>{pageTitles.newApp}</LinkButton>
           </IfPermitted>
         }
       />

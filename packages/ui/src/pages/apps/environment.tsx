@@ -3,6 +3,7 @@
 
 import {
   ApiError,
+  hasApiReason,
   make,
   type Project,
   type ProjectEnvName,
@@ -19,14 +20,16 @@ import {
   type Column,
   ConfirmDialog,
   EmptyState,
-  Field,
+  ValueField,
+  Checkbox,
+  capitalize,
   Section,
   Table,
 } from '../../design/index.ts';
 import { statusBadge } from '../../objects/index.ts';
 import { appStrings, environmentStrings as strings } from '../../strings/apps.ts';
 import { inNamespace } from '../../strings/design.ts';
-import type { AppProps } from './view.ts';
+import { type AppProps, appRouteInput, variableOf } from './view.ts';
 
 const readValues = ({ VariablePath, Namespace }: Project): Promise<VariableResponse> =>
   client().value(routes.variables.get, { params: { path: VariablePath }, options: { namespace: Namespace } });
@@ -62,7 +65,7 @@ export function Environment({ app }: AppProps): JSX.Element {
   const values = read?.revision === revision ? read.items : undefined;
   const show = (): Promise<void> =>
     act(async () => setRead({ revision, items: (await readValues(app)).Items }), '');
-  const variable = `variable ${JSON.stringify(app.VariablePath)} of namespace ${JSON.stringify(app.Namespace)}`;
+  const variable = variableOf(app);
   const columns: readonly Column<Row>[] = [
     {
       key: 'name',
@@ -99,13 +102,13 @@ export function Environment({ app }: AppProps): JSX.Element {
       end: true,
       cell: (item) =>
         item.State !== 'fixed' && (
-          <GuardedButton
+          <div class="service-actions">{item.IsEdited && !item.Key && <ResetName app={app} item={item} />}<GuardedButton
             small
             icon="edit"
             permission={`variable.put on ${variable}`}
             label={strings.edit(item.Key ?? item.Name)}
             onClick={() => setEdited(item)}
-          />
+          /></div>
         ),
     },
   ];
@@ -154,13 +157,16 @@ function EditItem({
 }: AppProps & { readonly item: Row; readonly onClose: () => void }): JSX.Element {
   const [value, setValue] = useState<string>();
   const { change } = useClusterActions();
+  /** Undefined until the server has found the present value in another one. */
+  const [isUnrelated, setUnrelated] = useState<boolean>();
   const save = async (): Promise<void> => {
-    if (value === undefined) throw new Error(strings.noValue);
-    if (item.Key) return await writeItem(app, item.Key, value);
-    await client().value(routes.project.env, {
-      params: { id: app.ID },
-      options: { namespace: app.Namespace },
-      body: { Items: { [item.Name]: value }, Unset: [] },
+    if (item.Key) return await writeItem(app, item.Key, value ?? '');
+    const body = { Items: { [item.Name]: value ?? '' }, Unset: [], IgnoreCopies: isUnrelated === true };
+    await client().value(routes.project.env, { ...appRouteInput(app), body }).catch((cause: unknown) => {
+      if (!hasApiReason(cause, 'value-copied')) throw cause;
+      setUnrelated(false);
+      // The advice after the colon is for the CLI.
+      throw new Error(strings.copied(capitalize((cause as ApiError).text.split(':', 1)[0] ?? '')));
     });
   };
   const impact =
@@ -169,11 +175,36 @@ function EditItem({
     <ConfirmDialog
       title={strings.editTitle(item.Name, inNamespace(app.ID, app.Namespace))}
       action={strings.save}
+      disabledReason={value === undefined ? strings.noValue : undefined}
       run={() => change(save, strings.saved(item.Name))}
       onClose={onClose}
     >
-      <Field label={strings.newValue} lines={2} value={value ?? ''} onChange={setValue} />
+      <ValueField label={strings.newValue} value={value ?? ''} onChange={setValue} />
       <p>{item.State === 'unused' ? strings.unusedImpact : impact}</p>
+      {isUnrelated !== undefined && <Checkbox label={strings.unrelated} checked={isUnrelated} onChange={setUnrelated} />}
     </ConfirmDialog>
+  );
+}
+
+/** The button that drops a value that was set in the cluster, as `compose env unset` does. */
+function ResetName({ app, item: { Name } }: AppProps & { readonly item: Row }): JSX.Element {
+  const [isAsking, setAsking] = useState(false);
+  const { change } = useClusterActions();
+  const body = { Items: null, Unset: [Name] };
+  const reset = (): Promise<unknown> => client().value(routes.project.env, { ...appRouteInput(app), body });
+  return (
+    <>
+      <GuardedButton small icon="revert" permission={`variable.put on ${variableOf(app)}`} label={strings.reset(Name)} onClick={() => setAsking(true)} />
+      {isAsking && (
+        <ConfirmDialog
+          title={strings.resetTitle(Name, inNamespace(app.ID, app.Namespace))}
+          action={strings.resetAction}
+          run={() => change(reset, strings.saved(Name))}
+          onClose={() => setAsking(false)}
+        >
+          <p>{strings.resetHint}</p>
+        </ConfirmDialog>
+      )}
+    </>
   );
 }

@@ -23,7 +23,7 @@ export function useProblems(
 ): { readonly issues: readonly AttentionItem[] } & Pick<LiveResult<unknown>, 'first' | 'error' | 'retry'> {
   const attention = useLive(
     routes.overview.attention,
-    app && { options: { namespace: app.Namespace } },
+    app && { query: { job: app.ID }, options: { namespace: app.Namespace } },
     app && { about: app.ID },
   );
   return {

@@ -5,22 +5,24 @@ import { type Operation, type ProjectRelease, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { client, GuardedButton, IfPermitted, linkTo, useClusterActions } from '../../app/index.ts';
-import { Badge, ConfirmDialog, LinkButton, nanosecondsToMs, Time } from '../../design/index.ts';
+import { Badge, ConfirmDialog, LinkButton, nanosecondsToMs, Time, useClipped } from '../../design/index.ts';
 import { statusBadge } from '../../objects/index.ts';
 import { appStrings, releaseStrings as strings } from '../../strings/apps.ts';
 import { inNamespace } from '../../strings/design.ts';
-import { type AppProps, appRouteInput } from './view.ts';
+import { readableErrors } from '../../strings/error-list.ts';
+import { type AppProps, appRouteInput, variableOf } from './view.ts';
 
 interface ReleasesProps extends AppProps {
   readonly operations: readonly Operation[];
   readonly count?: number;
 }
 
-/** Lists an app's releases, or the newest `count` of them. */
+/** Lists an app's releases, or at first the newest `count` of them. */
 export function Releases({ app, operations, count }: ReleasesProps): JSX.Element {
+  const { shown, more } = useClipped(app.Releases ?? [], count ?? Infinity);
   return (
-    <ul class="versions">
-      {app.Releases?.slice(0, count).map((release) => (
+    <><ul class="versions">
+      {shown.map((release) => (
         <ReleaseLine
           key={release.Number}
           app={app}
@@ -28,7 +30,7 @@ export function Releases({ app, operations, count }: ReleasesProps): JSX.Element
           operation={operations.find(({ ID }) => ID === release.OperationID)}
         />
       ))}
-    </ul>
+    </ul>{more}</>
   );
 }
 
@@ -78,6 +80,7 @@ function ReleaseLine({
               {appStrings.logs}
             </LinkButton>
           </IfPermitted>
+          {release.UndoNames && <UndoEdit app={app} release={release} />}
           {CanRollBack && (
             <GuardedButton
               small
@@ -96,7 +99,7 @@ function ReleaseLine({
           {line}
         </p>
       ))}
-      {release.Error && <p class="muted long">{release.Error}</p>}
+      {release.Error && <p class="muted long">{readableErrors(release.Error)}</p>}
       {isAsking && (
         <ConfirmDialog
           title={strings.rollBackTitle(inNamespace(app.ID, app.Namespace), number)}
@@ -114,5 +117,36 @@ function ReleaseLine({
         </ConfirmDialog>
       )}
     </li>
+  );
+}
+
+/** The button that undoes an edit of the environment, which a rollback would keep. */
+function UndoEdit({ app, release }: AppProps & { readonly release: ProjectRelease }): JSX.Element {
+  const [isAsking, setAsking] = useState(false);
+  const { change } = useClusterActions();
+  const body = { Items: null, Unset: null, Undo: release.Number };
+  const undo = (): Promise<unknown> => client().value(routes.project.env, { ...appRouteInput(app), body });
+  return (
+    <>
+      <GuardedButton
+        small
+        icon="revert"
+        permission={`variable.put on ${variableOf(app)}`}
+        label={strings.undoRelease(release.Number)}
+        onClick={() => setAsking(true)}
+      >
+        {strings.undo}
+      </GuardedButton>
+      {isAsking && (
+        <ConfirmDialog
+          title={strings.undoTitle(inNamespace(app.ID, app.Namespace))}
+          action={strings.undo}
+          run={() => change(undo, strings.undoing(release.Number))}
+          onClose={() => setAsking(false)}
+        >
+          <p>{strings.undoHint(release.UndoNames?.join(', ') ?? '')}</p>
+        </ConfirmDialog>
+      )}
+    </>
   );
 }

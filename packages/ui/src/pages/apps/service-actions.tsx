@@ -35,7 +35,8 @@ export function ServiceButtons({
       {!service.RunsOnce && !service.Schedule && (
         <>
           <Shell app={app} service={service} />
-          <GuardedButton
+          {service.IsStopped && <Start app={app} service={Name} />}
+          {service.Status !== 'stopped' && <GuardedButton
             small
             icon="restart"
             permission={`project.control on namespace ${app.Namespace}`}
@@ -43,7 +44,7 @@ export function ServiceButtons({
             onClick={() => onOpen({ kind: 'restart', service })}
           >
             <span class="if-wide">{strings.restart}</span>
-          </GuardedButton>
+          </GuardedButton>}
           <GuardedButton
             small
             icon="scale"
@@ -57,6 +58,23 @@ export function ServiceButtons({
         </>
       )}
     </div>
+  );
+}
+
+/** The button that starts a stopped service, or without one the whole app. */
+export function Start({ app, service }: AppProps & { readonly service?: string }): JSX.Element {
+  const { act } = useClusterActions();
+  const body = { Action: 'start', Services: service ? [service] : [], Resume: true };
+  const start = (): Promise<unknown> => client().value(routes.project.control, { ...appRouteInput(app), body });
+  return (
+    <GuardedButton
+      {...(service ? { small: true, label: strings.startService(service) } : { kind: 'main' })}
+      icon="play"
+      permission={`project.control on namespace ${app.Namespace}`}
+      onClick={() => void act(start, strings.starting(service ?? app.ID))}
+    >
+      <span class={service && 'if-wide'}>{strings.start}</span>
+    </GuardedButton>
   );
 }
 
@@ -109,7 +127,6 @@ export function Scale({ app, service: { Name, Count }, onClose }: DialogProps): 
   const [text, setText] = useState(String(Count));
   const { change } = useClusterActions();
   const run = async (): Promise<void> => {
-    if (!/^\d{1,6}$/.test(text)) throw new Error(strings.scaleInvalid);
     const body = { Counts: { [Name]: Number(text) } };
     await change(
       () => client().value(routes.project.scale, { ...appRouteInput(app), body }),
@@ -127,6 +144,7 @@ export function Scale({ app, service: { Name, Count }, onClose }: DialogProps): 
         type="number"
         label={strings.replicas}
         hint={strings.scaleHint(Count)}
+        error={/^\d{1,6}$/.test(text) ? undefined : strings.scaleInvalid}
         value={text}
         onChange={setText}
       />

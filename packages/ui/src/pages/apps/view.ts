@@ -9,7 +9,8 @@ const problemStatuses = ['down', 'crashing', 'unhealthy', 'failing', 'degraded',
 /** Returns the status to show for an app. An unhealthy one has that of its worst service. */
 export function shownStatus({ Status, Services }: ProjectStub): string {
   const worst = problemStatuses.find((status) => Services?.some((each) => each.Status === status));
-  return Status === 'unhealthy' ? (worst ?? Status) : Status;
+  const isUnserved = Services?.some((each) => each.Status === 'stopped' && each.StatusReason);
+  return Status === 'unhealthy' ? (isUnserved ? 'down' : (worst ?? Status)) : Status;
 }
 
 /** The props of a part of the app page. */
@@ -28,3 +29,7 @@ export const appRouteInput = ({
   readonly params: { readonly id: string };
   readonly options: { readonly namespace: string };
 } => ({ params: { id: ID }, options: { namespace: Namespace } });
+
+/** Names an app's variable in a permission. */
+export const variableOf = ({ VariablePath, Namespace }: Project): string =>
+  `variable ${JSON.stringify(VariablePath)} of namespace ${JSON.stringify(Namespace)}`;

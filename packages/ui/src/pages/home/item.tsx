@@ -4,8 +4,8 @@
 import { type AttentionItem, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { GuardedButton, IfPermitted, linkTo, to, useClusterActions } from '../../app/index.ts';
-import { CopyButton, LinkButton, parseTimestamp, StatusIcon, Time } from '../../design/index.ts';
+import { client, GuardedButton, IfPermitted, linkTo, to, useClusterActions } from '../../app/index.ts';
+import { Button, CopyButton, LinkButton, parseTimestamp, StatusIcon, Time } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { isEventIssue, issueTone, PromoteDeployment, RevertJob, rescheduleJob } from '../../objects/index.ts';
 import { homeStrings as strings } from '../../strings/home.ts';
@@ -83,6 +83,8 @@ function NextStep({ item }: { readonly item: AttentionItem }): JSX.Element | nul
   const job = { ID: item.ID, Namespace: item.Namespace || 'default' };
   const permission = `submit-job on namespace ${job.Namespace}`;
   const close = (): void => setOpen(false);
+  const dismiss = (): Promise<unknown> =>
+    client().value(routes.operation.resolve, { params: { id: item.ID }, options: { namespace: job.Namespace } });
   switch (item.Kind) {
     case 'job-incomplete':
     case 'evaluation-failed':
@@ -95,6 +97,12 @@ function NextStep({ item }: { readonly item: AttentionItem }): JSX.Element | nul
         >
           {actionStrings.reschedule}
         </GuardedButton>
+      );
+    case 'operation-failed':
+      return (
+        <Button small icon="close" onClick={() => void act(dismiss, strings.dismissed)}>
+          {strings.dismiss}
+        </Button>
       );
     case 'task-crashing':
     case 'check-failing':

@@ -15,7 +15,7 @@ type Draft = GitSourceSpec & { readonly Name: string };
 type KeysOf<V> = { [K in keyof Draft]: Draft[K] extends V ? K : never }[keyof Draft];
 
 /** Syncs cause no events, so the list is fetched at this interval in milliseconds. */
-const refreshMs = 5_000;
+const refreshMs = 10_000;
 
 const text = (name: KeysOf<string>) => ({
   get: (draft: Draft) => draft[name],

@@ -5,6 +5,7 @@ import { routes, type UsageRow } from '@serai/api';
 import type { JSX } from 'preact';
 import { linkTo, type PageProps, ProblemNotice, setQuery, to } from '../../app/index.ts';
 import {
+  Button,
   type Column,
   EmptyState,
   formatBytes,
@@ -21,7 +22,9 @@ import { usageStrings as strings } from '../../strings/usage.ts';
 import { usagePollMs } from '../../widgets/usage/index.ts';
 
 const kinds = ['jobs', 'allocations', 'nodes'] as const;
-const rowsShown = 100;
+const rowsPerPage = 100;
+/** The most rows that the server returns. */
+const maxRows = 1_000;
 
 const links = {
   jobs: (row: UsageRow) => linkTo.job(row),
@@ -55,9 +58,10 @@ export function Page({ query }: PageProps): JSX.Element {
   const kind = kinds.find((each) => each === query.get('by')) ?? 'jobs';
   const by = query.get('sort') || 'memory';
   const isAscending = query.get('order') === 'up';
+  const limit = Math.min(Number(query.get('rows')) || rowsPerPage, maxRows);
   const { value, error, retry } = useLive(
     routes.usage[kind],
-    { query: { sort: by, limit: rowsShown }, options: { namespace: '*', reverse: isAscending } },
+    { query: { sort: by, limit }, options: { namespace: '*', reverse: isAscending } },
     { everyMs: usagePollMs },
   );
   const rows = value?.Rows ?? [];
@@ -85,7 +89,8 @@ export function Page({ query }: PageProps): JSX.Element {
         />
       )}
       {value && value.Total > rows.length && (
-        <p class="muted">{strings.firstRows(rows.length, value.Total)}</p>
+        <p class="muted">{strings.firstRows(rows.length, value.Total)}{' '}
+{limit < maxRows ? <Button small onClick={() => setQuery({ rows: String(limit + rowsPerPage) })}>{strings.more}</Button> : strings.sortForRest}</p>
       )}
     </>
   );

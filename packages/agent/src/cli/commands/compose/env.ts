@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { type Project, type ProjectEnvName, routes, unlessStatus } from '@serai/api';
+import { type Project, type ProjectEnvName, routes, unlessStatus, envFileLine } from '@serai/api';
 import { AppError, UsageError } from '#base';
-import { envFileLine, parseEnvFile } from '#compose';
+import { parseEnvFile } from '#compose';
 import { isEnvFileName, maxProjectEnvironmentBytes } from '#model';
 import { type CommandContext, defineCommand, incompleteExitCode } from '../../command.ts';
 import { formatList } from '../../output/ui.ts';

@@ -91,7 +91,7 @@ export const usageChecks: readonly UiCheck[] = [
       await press(page, 'Deploy');
       await sees(page, 'Enter an image');
       await sees(page, 'No node runs the ingress');
-      await sees(page, 'ingress.host=shop.example.com');
+      await sees(page, 'Host(`shop.example.com`)');
       await assertAccessible(page, 'the app form');
       // If this machine has Docker, it tries to pull the image from loopback.
       await fill(page, 'Image', '127.0.0.1:1/shop:1');

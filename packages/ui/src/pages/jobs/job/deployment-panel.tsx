@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The active deployment of a job.
 
-import { type Deployment, type DeploymentState, type Job, routes } from '@serai/api';
+import { type Deployment, type DeploymentState, type Job, lacksHealthyCanaries, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { client, GuardedButton, useClusterActions } from '../../../app/index.ts';
@@ -40,6 +40,7 @@ export function DeploymentPanel({ job }: { readonly job: Job }): JSX.Element | n
           {strings.groupWaits(name, reason)}
         </p>
       ))}
+      {needsPromotion(value) && <p>{actionStrings.awaitsPromotion}</p>}
       {value.StatusDescription !== plain && <p class="muted">{value.StatusDescription}</p>}
     </Section>
   );
@@ -103,6 +104,7 @@ function Decisions({ deployment }: { readonly deployment: Deployment }): JSX.Ele
           kind="main"
           small
           icon="deploy"
+          disabledReason={lacksHealthyCanaries(deployment) ? actionStrings.canariesUnhealthy : undefined}
           onClick={() => setOpen('promote')}
         >
           {actionStrings.promote}

@@ -35,7 +35,7 @@ interface IssuesProps {
 export function JobIssues({ job, failing }: IssuesProps): JSX.Element {
   const { value } = useLive(
     routes.overview.attention,
-    { options: { namespace: job.Namespace } },
+    { query: { job: job.ID }, options: { namespace: job.Namespace } },
     { about: job.ID },
   );
   const issues = shownIssues(job, value?.Items ?? []);

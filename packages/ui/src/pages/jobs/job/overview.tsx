@@ -109,6 +109,8 @@ function Newest(props: {
   );
   const failed = current.find(({ ClientStatus }) => ClientStatus === 'failed');
   const troubled = failed ?? current.find((alloc) => allocationState(alloc).tone === 'bad');
+  const isBatch = value[0]?.JobType?.endsWith('batch') === true;
+  const completed = isBatch && !troubled ? value.find(({ ClientStatus }) => ClientStatus === 'complete') : undefined;
   return (
     <Section
       title={title}
@@ -131,6 +133,7 @@ function Newest(props: {
       {pending && <TemplateWait alloc={pending} />}
       {failed && <FailureCause alloc={failed} />}
       {troubled && !explained.some(({ ID }) => ID === troubled.ID) && <LastLines alloc={troubled} />}
+      {completed && <LastLines key={completed.ID} alloc={completed} />}
     </Section>
   );
 }

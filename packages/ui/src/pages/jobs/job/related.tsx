@@ -16,7 +16,6 @@ export function JobServices({ job }: JobTabProps): JSX.Element {
   const result = useLive(
     routes.services.ofJob,
     { ...jobRouteInput(job), query: { provider: 'all', health: true } },
-    { everyMs: 5_000 },
   );
   return (
     <Loaded result={result}>{(instances) => <ServiceInstances instances={instances ?? []} named />}</Loaded>

@@ -4,14 +4,14 @@
 import { type Job, type JobAction, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { linkTo } from '../../../app/index.ts';
-import { LinkButton, Section, Table } from '../../../design/index.ts';
+import { LinkButton, Section, Table, useClipped } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
 import { Loaded, shortId } from '../../../objects/index.ts';
 import { jobRouteInput } from '../../../objects/job-actions/target.ts';
 import { jobOverviewStrings } from '../../../strings/jobs.ts';
 
 const strings = jobOverviewStrings.actions;
-/** Maximum number of allocations offered for one action. The others have it on their Terminal tab. */
+/** Maximum number of allocations offered at first for one action. */
 const maxOffered = 5;
 
 /** Lists the `action` blocks of a job's tasks, with links to the allocations in which they can run. */
@@ -47,29 +47,24 @@ export function TaskActions({ job }: { readonly job: Job }): JSX.Element | null 
 function Targets({ job, action }: { readonly job: Job; readonly action: JobAction }): JSX.Element {
   const { TaskGroupName: group, TaskName: task } = action;
   const result = useLive(routes.jobs.allocations, jobRouteInput(job));
+  const running = (result.value ?? []).filter(
+    ({ TaskGroup, DesiredStatus, TaskStates }) =>
+      TaskGroup === group && DesiredStatus === 'run' && TaskStates?.[task]?.State === 'running',
+  );
+  const { shown, more } = useClipped(running, maxOffered);
   return (
     <Loaded result={result}>
-      {(allocs) => {
-        const running = (allocs ?? []).filter(
-          ({ TaskGroup, DesiredStatus, TaskStates }) =>
-            TaskGroup === group && DesiredStatus === 'run' && TaskStates?.[task]?.State === 'running',
-        );
-        if (running.length === 0) return <span class="muted">{strings.notRunning}</span>;
-        return (
-          <div class="row">
-            {running.slice(0, maxOffered).map(({ ID }) => (
-              <LinkButton
-                key={ID}
-                small
-                icon="terminal"
-                href={linkTo.allocation(ID, 'terminal', { task, actions: 'true' })}
-              >
-                {shortId(ID)}
-              </LinkButton>
-            ))}
-          </div>
-        );
-      }}
+      {() => (
+        <div class="row">
+          {running.length === 0 && <span class="muted">{strings.notRunning}</span>}
+          {shown.map(({ ID }) => (
+            <LinkButton key={ID} small icon="terminal" href={linkTo.allocation(ID, 'terminal', { task, actions: 'true' })}>
+              {shortId(ID)}
+            </LinkButton>
+          ))}
+          {more}
+        </div>
+      )}
     </Loaded>
   );
 }

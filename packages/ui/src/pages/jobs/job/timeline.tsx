@@ -4,10 +4,11 @@
 import { type Change, type Job, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { GuardedButton } from '../../../app/index.ts';
-import { capitalize, nowMs, parseTimestamp, Section, StatusIcon, Time } from '../../../design/index.ts';
+import { GuardedButton, to } from '../../../app/index.ts';
+import { capitalize, nowMs, parseTimestamp, Section, StatusIcon, Time, useClipped } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
 import { changeTone, RevertJob } from '../../../objects/index.ts';
+import { homeStrings } from '../../../strings/home.ts';
 import { jobOverviewStrings as strings } from '../../../strings/jobs.ts';
 import { actionStrings } from '../../../strings/objects.ts';
 
@@ -21,12 +22,12 @@ const stepMs = 3_600_000;
 export function Timeline({ job }: { readonly job: Job }): JSX.Element | null {
   const [reverting, setReverting] = useState(false);
   const since = Math.floor((nowMs() - backMs) / stepMs) * stepMs * 1e6;
-  const { value } = useLive(
+  const { value, nextToken } = useLive(
     routes.overview.changes,
     { query: { job: job.ID, since }, options: { namespace: job.Namespace } },
     { about: job.ID },
   );
-  const changes = (value ?? []).slice(0, shown);
+  const { shown: changes, more } = useClipped(value ?? [], shown);
   if (changes.length === 0) return null;
   return (
     <Section
@@ -49,6 +50,7 @@ export function Timeline({ job }: { readonly job: Job }): JSX.Element | null {
           <Line key={`${change.Time} ${change.Operation} ${change.What}`} change={change} />
         ))}
       </ul>
+      {more ?? (nextToken && <a href={to('changes', { job: job.ID, namespace: job.Namespace, since: '2160h' })}>{homeStrings.allChanges}</a>)}
       {reverting && <RevertJob job={job} onClose={() => setReverting(false)} />}
     </Section>
   );

@@ -16,7 +16,7 @@ export function JobUrls({ job }: { readonly job: Job }): JSX.Element | null {
   const { value } = useLive(
     routes.ingress.status,
     isPublished && !job.Stop ? { options: { namespace: job.Namespace } } : undefined,
-    { everyMs: 15_000 },
+    { about: job.ID },
   );
   const urls = routeUrls(value?.Routes ?? [], job);
   if (urls.length === 0) return null;

@@ -109,22 +109,21 @@ function DayCell({
   readonly now: number;
   readonly zone: Zone;
 }): JSX.Element {
+  const { shown, more } = useClipped(day.launches, named);
   const isToday = now >= day.startMs && now < day.endMs;
   const marks = [!day.isInside && 'outside', isToday && 'today', day.launches.length === 0 && 'quiet'];
   return (
     <td class={marks.filter(Boolean).join(' ')}>
       <span class="day">{day.date}</span>
       <ul>
-        {day.launches.slice(0, named).map(({ atMs, job }) => (
+        {shown.map(({ atMs, job }) => (
           <li key={`${atMs} ${job.Namespace} ${job.ID}`}>
             <b>{formatDateTime(atMs, zone).slice(11, 16)}</b>
             <a href={linkTo.job(job)}>{labelOf(job)}</a>
           </li>
         ))}
       </ul>
-      {day.launches.length > named && (
-        <small class="muted">{strings.more(day.launches.length - named)}</small>
-      )}
+      {more}
     </td>
   );
 }

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type AppForm, appJobFile, emptyAppForm, invalidAppFields } from './app-spec.ts';
+import { type AppForm, appComposeFile, appEnvFile, emptyAppForm, invalidAppFields } from './app-spec.ts';
 
 const app: AppForm = { ...emptyAppForm, name: 'shop', image: 'registry.example:5000/shop@sha256:ab' };
 
@@ -11,10 +11,10 @@ test('a name and an image are enough, and a secret needs both a name and a value
   assert.deepEqual(invalidAppFields(app), []);
   assert.deepEqual(invalidAppFields({ ...app, secretName: 'KEY' }), ['secretValue']);
   assert.deepEqual(invalidAppFields({ ...app, secretValue: 'x' }), ['secretName']);
-  assert.doesNotMatch(appJobFile({ ...app, namespace: 'default' }), /template|volume|ingress/);
+  assert.doesNotMatch(appComposeFile(app), /environment|volume|traefik/);
 });
 
-test('no field can add HCL or template syntax to the job file', () => {
+test('no field can add YAML or interpolation to the Compose file', () => {
   for (const field of Object.keys(app).filter((name) => name !== 'secretValue'))
     for (const bad of ['"', '${x}', '%{x}', '{{', '\n', '\\', ',']) {
       const form = { ...app, secretName: 'KEY', secretValue: 'x', volumePath: '/data', host: 'a.test' };
@@ -23,19 +23,9 @@ test('no field can add HCL or template syntax to the job file', () => {
     }
 });
 
-test('the job file never holds the value of the secret', () => {
-  const file = appJobFile({
-    ...app,
-    namespace: 'default',
-    secretName: 'DB_PASSWORD',
-    secretValue: 'swordfish',
-  });
-  assert.match(file, /DB_PASSWORD=\{\{ \.db_password/);
-  assert.doesNotMatch(file, /swordfish/);
-});
-
-test('apps with the same name in two namespaces get different volumes', () => {
-  const file = (namespace: string): string => appJobFile({ ...app, namespace, volumePath: '/data' });
-  assert.match(file('default'), /source = "shop-data"/);
-  assert.match(file('b'), /source = "b--shop-data"/);
+test('only the .env file holds the value of the secret', () => {
+  const form = { ...app, secretName: 'DB_PASSWORD', secretValue: 'sword$fish' };
+  assert.match(appComposeFile(form), /"DB_PASSWORD=\$\{DB_PASSWORD\}"/);
+  assert.doesNotMatch(appComposeFile(form), /sword/);
+  assert.equal(appEnvFile(form), "DB_PASSWORD='sword$fish'\n");
 });

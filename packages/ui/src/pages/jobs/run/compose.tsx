@@ -8,7 +8,7 @@ import { client, problemMessage, useDraft } from '../../../app/index.ts';
 import { Button, capitalize, Field, Notice, Section } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
 import { composeStrings as strings } from '../../../strings/first-app.ts';
-import type { JobDraft } from './submit.ts';
+import { convertedDraft, type JobDraft } from './submit.ts';
 
 interface Props {
   readonly draft: JobDraft;
@@ -57,15 +57,9 @@ export function ComposeConverter({ draft, onChange }: Props): JSX.Element {
   const convert = async (): Promise<void> => {
     setBusy(true);
     try {
-      const { JobHCL, Notes, SecretsPath, Secrets, Options } = await convertFile(draft, settings, isEntered);
+      const converted = await convertFile(draft, settings, isEntered);
       unsaved.discard();
-      const secrets = Secrets ? { path: SecretsPath, items: Secrets } : undefined;
-      onChange({
-        ...draft,
-        source: JobHCL,
-        secrets,
-        converted: { from: draft.source, notes: Notes ?? [], options: Options ?? {} },
-      });
+      onChange(convertedDraft(draft, converted));
     } catch (error) {
       setFailure(problemMessage(error));
     } finally {

@@ -2,6 +2,7 @@
 // Turns job file errors into editor diagnostics, and plans into summaries. Pure.
 
 import { type AllocMetric, isNamedLikeSecret, type JobPlanResult } from '@serai/api';
+import { readableErrors } from '../../../strings/error-list.ts';
 import { jobEditorStrings as strings } from '../../../strings/jobs.ts';
 import type { Diagnostic } from '../../../widgets/editor/index.ts';
 
@@ -32,7 +33,7 @@ export function parseJobErrors(text: string): JobErrors {
       mark: { line: Number(line), column: Number(column), message: forBrowser(message) },
     }),
   );
-  if (found.length === 0) return { ...none, other: text.trim() };
+  if (found.length === 0) return { ...none, other: readableErrors(text.trim()) };
   const of = (name: string): Diagnostic[] =>
     found.filter(({ where }) => where === name).map(({ mark }) => mark);
   return { source: of('job'), variables: of('variables'), other: '' };

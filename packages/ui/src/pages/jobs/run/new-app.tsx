@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
 // The form that deploys a container image, for users who have not written a job file yet.
 
-import { ApiError, HostVolume, make, routes } from '@serai/api';
+import { ApiError, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import {
   client,
   DiscardDraft,
-  linkTo,
   NamespaceSelect,
   navigate,
   to,
@@ -16,25 +15,22 @@ import {
   useHomeNamespace,
   usePermissions,
 } from '../../../app/index.ts';
-import { Button, CopyButton, Field, Notice, PageHeader, Section } from '../../../design/index.ts';
+import { Button, CopyButton, Field, Notice, PageHeader, Section, ValueField } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
 import { inNamespace } from '../../../strings/design.ts';
 import { firstAppStrings as strings } from '../../../strings/first-app.ts';
 import { pageTitles } from '../../../strings/pages.ts';
-import { problemStrings } from '../../../strings/problems.ts';
 import {
   type AppForm,
-  appJobFile,
-  appSecretKey,
-  appVariablePath,
-  appVolumeName,
+  appComposeFile,
+  appEnvFile,
   emptyAppForm,
   invalidAppFields,
   type NamespacedApp,
 } from './app-spec.ts';
-import { plan, registerPlannedJob } from './submit.ts';
+import { convertedDraft, plan, runPlannedJob } from './submit.ts';
 
-/** The page with a form for a first app. It shows the job file that it generates, and what the cluster lacks to run it. */
+/** The page with a form for a first app. It shows the Compose file that it generates, and what the cluster lacks to run it. */
 export function Page(): JSX.Element {
   const home = useHomeNamespace();
   const unsaved = useDraft<NamespacedApp>('new app');
@@ -44,25 +40,19 @@ export function Page(): JSX.Element {
   const [failure, setFailure] = useState('');
   const { change } = useClusterActions();
   const invalid = invalidAppFields(form);
-  const denied = useDeniedReason(form);
+  const permission = `job.register on namespace ${JSON.stringify(form.namespace)}`;
+  const denied = usePermissions([permission]).deniedReason(permission);
   const submit = async (): Promise<void> => {
     setTried(true);
     if (busy || denied !== undefined || invalid.length > 0) return;
     setBusy(true);
     setFailure('');
     try {
-      await change(() => deploy(form), strings.deployed(inNamespace(form.name, form.namespace)));
+      const link = await change(() => deploy(form), strings.deployed(inNamespace(form.name, form.namespace)));
       unsaved.discard();
-      navigate(linkTo.job({ ID: form.name, Namespace: form.namespace }));
+      navigate(link);
     } catch (error) {
-      const { message, cause } = error as Error;
-      const isDenied =
-        cause instanceof ApiError && cause.status === 403 && message !== problemStrings.signedOut;
-      setFailure(
-        isDenied && form.volumePath !== ''
-          ? `${strings.volumeDenied(appVolumeName(form))} ${message}`
-          : message,
-      );
+      setFailure((error as Error).message);
     } finally {
       setBusy(false);
     }
@@ -71,7 +61,7 @@ export function Page(): JSX.Element {
     <>
       <PageHeader
         title={strings.title}
-        crumbs={[{ text: pageTitles.jobs, href: to('jobs') }]}
+        crumbs={[{ text: pageTitles.apps, href: to('apps') }]}
         actions={<DiscardDraft draft={unsaved} />}
       >
         {strings.intro}
@@ -100,18 +90,6 @@ export function Page(): JSX.Element {
   );
 }
 
-/** Names the first permission that the token lacks to deploy this app, if any. */
-function useDeniedReason(form: NamespacedApp): string | undefined {
-  const namespace = `namespace ${JSON.stringify(form.namespace)}`;
-  const variable = `variable ${JSON.stringify(appVariablePath(form))} of ${namespace}`;
-  const actions = [
-    `job.register on ${namespace}`,
-    ...(form.secretName === '' || form.name === '' ? [] : [`variable.put on ${variable}`]),
-  ];
-  const { deniedReason } = usePermissions(actions);
-  return actions.map(deniedReason).find((reason) => reason !== undefined);
-}
-
 function Fields(props: {
   readonly form: NamespacedApp;
   readonly invalid: readonly (keyof AppForm)[];
@@ -132,15 +110,12 @@ function Fields(props: {
         <Field {...field('image')} required placeholder="nginx:1.27" />
         <Field {...field('memory')} required />
         <Field {...field('port')} required hint={strings.portHint} />
-        <Field {...field('checkPath')} hint={strings.checkPathHint} />
+        <Field {...field('volumePath')} placeholder="/data" hint={strings.volumePathHint} />
       </div>
       <Field {...field('host')} placeholder="shop.example.com" hint={strings.hostHint} />
       <div class="field-pair">
         <Field {...field('secretName')} placeholder="DB_PASSWORD" hint={strings.secretNameHint} />
-        {/* A textarea keeps the line breaks of a pasted key. */}
-        <Field {...field('secretValue')} lines={1} hint={strings.secretValueHint} />
-        <Field {...field('volumePath')} placeholder="/data" hint={strings.volumePathHint} />
-        <Field {...field('volumeOwner')} placeholder="0" hint={strings.volumeOwnerHint} />
+        <ValueField {...field('secretValue')} hint={strings.secretValueHint} />
       </div>
     </>
   );
@@ -148,12 +123,10 @@ function Fields(props: {
 
 function Preview({ form }: { readonly form: NamespacedApp }): JSX.Element {
   const shown = { ...form, name: form.name || 'shop', image: form.image || 'nginx:1.27' };
-  const source = appJobFile(shown);
+  const source = appComposeFile(shown);
   return (
-    <Section title={strings.jobFile} actions={<CopyButton text={source} />}>
+    <Section title={strings.composeFile} actions={<CopyButton text={source} />}>
       <pre class="job-preview">{source}</pre>
-      {form.secretName !== '' && <p class="muted">{strings.createsSecret(appVariablePath(shown))}</p>}
-      {form.volumePath !== '' && <p class="muted">{strings.createsVolume(appVolumeName(shown))}</p>}
     </Section>
   );
 }
@@ -166,11 +139,7 @@ function ClusterGaps({ form }: { readonly form: NamespacedApp }): JSX.Element {
   const docker = useLive(routes.nodes.list, {
     options: { filter: `${eligible} and "docker" in Drivers and Drivers.docker.Healthy == true`, perPage: 1 },
   });
-  const ingress = useLive(
-    routes.ingress.status,
-    { options: { namespace: form.namespace } },
-    { everyMs: 15_000 },
-  );
+  const ingress = useLive(routes.ingress.status, { options: { namespace: form.namespace } });
   const isEmpty = ({ value }: typeof nodes): boolean => value !== undefined && (value ?? []).length === 0;
   return (
     <>
@@ -196,32 +165,13 @@ function ClusterGaps({ form }: { readonly form: NamespacedApp }): JSX.Element {
   );
 }
 
-/** Plans first, so that nothing is created for a job that would be rejected. It never replaces a job or variable. */
-async function deploy(form: NamespacedApp): Promise<void> {
+/** Releases the app as a pasted Compose file is, and returns the link to its page. It never replaces a job. */
+async function deploy(form: NamespacedApp): Promise<string> {
   const { namespace } = form;
-  const secrets =
-    form.secretName === ''
-      ? undefined
-      : { path: appVariablePath(form), items: { [appSecretKey(form)]: form.secretValue } };
-  const planned = await plan({ source: appJobFile(form), variables: '', flags: null, namespace, secrets });
+  const source = appComposeFile(form);
+  const body = { Name: form.name, Hostname: '', Env: appEnvFile(form), Compose: source, ForRelease: true };
+  const converted = await client().value(routes.jobs.convertCompose, { options: { namespace }, body });
+  const planned = await plan(convertedDraft({ source, variables: '', flags: null, namespace }, converted));
   if (planned.result.JobModifyIndex > 0) throw new Error(strings.exists(inNamespace(form.name, namespace)));
-  if (form.volumePath !== '') await ensureVolume(form);
-  await registerPlannedJob(planned);
-}
-
-async function ensureVolume(form: NamespacedApp): Promise<void> {
-  const Name = appVolumeName(form);
-  const options = { namespace: form.namespace };
-  const found = await client().value(routes.volumes.list, { query: { type: 'host' }, options });
-  if (found?.some((volume) => (volume as { readonly Name: string }).Name === Name)) return;
-  const Volume = make(HostVolume, {
-    Name,
-    Namespace: form.namespace,
-    PluginID: 'mkdir',
-    Constraints: [{ LTarget: '${attr.driver.docker}', RTarget: '', Operand: 'is_set' }],
-    RequestedCapabilities: [{ AccessMode: 'single-node-writer', AttachmentMode: 'file-system' }],
-    // Images that start as root and then drop to another user must still be able to enter the directory.
-    Parameters: { mode: '0755', ...(form.volumeOwner === '' ? {} : { uid: form.volumeOwner }) },
-  });
-  await client().value(routes.volumes.createHost, { options, body: { Volume, PolicyOverride: false } });
+  return await runPlannedJob(planned);
 }

@@ -11,12 +11,14 @@ import {
   make,
   type Operation,
   type ReleaseOptions,
+  type ResponseOf,
   routes,
   unlessStatus,
   Variable,
 } from '@serai/api';
 import { client, findExisting, linkTo } from '../../../app/index.ts';
 import { inNamespace } from '../../../strings/design.ts';
+import { readableErrors } from '../../../strings/error-list.ts';
 import { composeStrings, firstAppStrings } from '../../../strings/first-app.ts';
 
 /** A task group whose current count differs from that in its job file. */
@@ -101,6 +103,17 @@ async function scaledGroups(draft: JobDraft, job: Job): Promise<ScaledGroup[]> {
     return group && inFile !== count ? [{ name, count, inFile }] : [];
   });
 }
+
+/** Replaces the Compose file in a draft with the job file that the server has converted it to. */
+export const convertedDraft = (
+  draft: JobDraft,
+  { JobHCL, Notes, SecretsPath, Secrets, Options }: ResponseOf<typeof routes.jobs.convertCompose>,
+): JobDraft => ({
+  ...draft,
+  source: JobHCL,
+  secrets: Secrets ? { path: SecretsPath, items: Secrets } : undefined,
+  converted: { from: draft.source, notes: Notes ?? [], options: Options ?? {} },
+});
 
 /** Whether the source is JSON, as `job inspect` prints it, rather than HCL. */
 const isJson = (source: string): boolean => source.trimStart().startsWith('{');
@@ -218,7 +231,7 @@ async function untilStored({ ID, Namespace }: Operation): Promise<void> {
       options: { namespace: Namespace },
     });
     if (now.Position >= (now.Steps?.length ?? 0) - 1) return;
-    if (now.Error !== '') throw new Error(now.Error);
+    if (now.Error !== '') throw new Error(readableErrors(now.Error));
     await new Promise((resolve) => setTimeout(resolve, storedEveryMs));
   }
 }

@@ -6,10 +6,10 @@ import { useEffect, useState } from 'preact/hooks';
 import { client } from '../../../app/index.ts';
 import { applyNodeChanges, type NodeSet } from './node-set.ts';
 
-/** Polling interval in milliseconds. */
-const everyMs = 1_000;
+/** Minimum time between two requests, in milliseconds. */
+const gapMs = 1_000;
 
-/** The client nodes that the web UI has polled for its grid of nodes, and the latest polling error. */
+/** The client nodes that the web UI has read for its grid of nodes, and the latest error. */
 export interface NodeSetState {
   /** Undefined while loading. */
   readonly nodes: NodeSet | undefined;
@@ -17,8 +17,8 @@ export interface NodeSetState {
 }
 
 /**
- * Hook that returns all client nodes for the web UI's grid of nodes, polling for deltas every second while the tab is
- * visible.
+ * Hook that returns all client nodes for the web UI's grid of nodes, following their changes with a blocking query while the
+ * tab is visible.
  */
 export function useNodeSet(): NodeSetState {
   const [found, set] = useState<NodeSetState>({ nodes: undefined, error: undefined });
@@ -31,6 +31,7 @@ export function useNodeSet(): NodeSetState {
         if (!document.hidden) {
           const { value, meta } = await client().request(routes.overview.nodeMap, {
             query: { since },
+            ...(since > 0 && { options: { index: since } }),
             signal: abort.signal,
           });
           since = meta.Index;
@@ -42,7 +43,7 @@ export function useNodeSet(): NodeSetState {
       } catch (error) {
         if (!abort.signal.aborted) set(({ nodes }) => ({ nodes, error }));
       }
-      if (!abort.signal.aborted) timer = setTimeout(() => void ask(), everyMs);
+      if (!abort.signal.aborted) timer = setTimeout(() => void ask(), gapMs);
     };
     void ask();
     return () => {

@@ -98,7 +98,7 @@ function Drain({ node, onClose }: { readonly node: NodeDetails; readonly onClose
       onClose={onClose}
     >
       <p>{strings.drainHint}</p>
-      <ImpactView query={{ action: 'drain', node: node.ID }} />
+      <ImpactView node={node.ID} deadline={deadlines[deadline]} keepsSystem={keepsSystem} />
       <Select
         label={strings.deadline}
         value={deadline}

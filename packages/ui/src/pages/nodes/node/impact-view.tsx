@@ -1,22 +1,26 @@
 // SPDX-License-Identifier: MPL-2.0
 // The impact preview of the drain dialog.
 
-import { type Impact, type RouteInput, routes } from '@serai/api';
+import { type DrainWarning, type Impact, interruptionWarnings, routes, soleRoleWarnings, strandedWarnings, weakenedWarnings } from '@serai/api';
 import type { JSX } from 'preact';
-import { linkTo, ProblemNotice } from '../../../app/index.ts';
-import { Notice, StatusIcon, type Tone } from '../../../design/index.ts';
+import { ProblemNotice } from '../../../app/index.ts';
+import { Notice, StatusIcon, type Tone, useClipped } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
 import { impactStrings as strings } from '../../../strings/nodes.ts';
 
-/** Maximum number of unplaceable allocations that are listed. */
+/** Number of groups that a warning lists at first. */
 const maxNamed = 8;
 
-/** Shows which allocations and services an action such as a node drain would affect, as computed by the server. */
-export function ImpactView({
-  query,
-}: {
-  readonly query: NonNullable<RouteInput<typeof routes.overview.impact>['query']>;
-}): JSX.Element {
+interface DrainProps {
+  readonly node: string;
+  /** 0 for none, and negative to force the drain. */
+  readonly deadline: number;
+  readonly keepsSystem: boolean;
+}
+
+/** Shows the server's preview of a drain, with the warnings that `serai node drain` prints. */
+export function ImpactView({ node, deadline, keepsSystem }: DrainProps): JSX.Element {
+  const query = { action: 'drain', node, ignore_system: keepsSystem };
   const { value: impact, error, retry } = useLive(routes.overview.impact, { query });
   if (!impact)
     return error === undefined ? (
@@ -25,35 +29,37 @@ export function ImpactView({
       <ProblemNotice error={error} retry={retry} />
     );
   const allocations = impact.Allocations ?? [];
-  // Allocations of one job usually wait for the same reason, which is listed once.
-  const waiting = [
-    ...new Map(
-      allocations
-        .filter(({ Fate }) => Fate === 'waits')
-        .map((each) => [`${each.Namespace} ${each.JobID} ${each.Why}`, each]),
-    ).values(),
+  const warnings = [
+    ...soleRoleWarnings(impact),
+    ...interruptionWarnings(impact),
+    ...strandedWarnings(impact),
+    ...weakenedWarnings(impact, deadline),
   ];
   const gaps = (impact.Services ?? []).filter(({ Left }) => Left === 0);
   return (
     <div class="impact">
       {allocations.length + impact.Hidden === 0 && <p>{strings.nothing}</p>}
       <ul class="impact-counts">{countsOf(impact)}</ul>
-      {waiting.length > 0 && (
-        <ul class="impact-list">
-          {waiting.slice(0, maxNamed).map(({ ID, JobID, Namespace, Why }) => (
-            <li key={ID}>
-              <a href={linkTo.job({ ID: JobID, Namespace })}>{JobID}</a> <span class="tag">{Namespace}</span>{' '}
-              <span class="muted">{Why}</span>
-            </li>
-          ))}
-        </ul>
-      )}
+      {warnings.map((warning) => <Warning key={warning.title} warning={warning} />)}
       {gaps.length > 0 && (
         <Notice tone="warn" title={strings.unavailable}>
           {[...new Set(gaps.map(({ Name, Namespace }) => `${Name} (${Namespace})`))].join(', ')}
         </Notice>
       )}
     </div>
+  );
+}
+
+function Warning({ warning: { title, groups, needsVolumes } }: { readonly warning: DrainWarning }): JSX.Element {
+  const { shown, more } = useClipped(groups, maxNamed);
+  return (
+    <Notice tone="warn" title={title}>
+      {shown.map((line) => (
+        <p key={line} class="long">{line}</p>
+      ))}
+      {more}
+      {needsVolumes && <p>{strings.moveVolumes}</p>}
+    </Notice>
   );
 }
 

@@ -4,12 +4,12 @@
 import { type ACLAuthMethodStub, ApiError, routes } from '@serai/api';
 import type { ComponentChildren, JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import { Button, CopyButton, Field, Notice } from '../../design/index.ts';
-import { frameStrings, signInStrings as strings } from '../../strings/frame.ts';
-import { useTitle } from '../context.ts';
-import { EnvironmentLabel } from '../environment-label.tsx';
-import { problemMessage } from '../problem.tsx';
-import { type CurrentUser, client, signIn, startOidcSignIn } from './session.ts';
+import { Button, CopyButton, Field, Notice } from '../design/index.ts';
+import { frameStrings, signInStrings as strings } from '../strings/frame.ts';
+import { useTitle } from './context.ts';
+import { EnvironmentLabel } from './environment-label.tsx';
+import { problemMessage } from './problem.tsx';
+import { type CurrentUser, client, signIn, startOidcSignIn } from './session/session.ts';
 
 const command = 'serai ui -authenticate';
 

@@ -2,7 +2,7 @@
 // Flattens a job diff into lines for display. Pure.
 
 import { type FieldDiff, type JobDiff, type ObjectDiff, readableDiffValue } from '@serai/api';
-import { diffStrings as strings } from '../strings/objects.ts';
+import { diffStrings as strings } from '../../strings/objects.ts';
 
 /** How a field or block differs in a job diff. */
 export type DiffType = 'Added' | 'Deleted' | 'Edited' | 'None';

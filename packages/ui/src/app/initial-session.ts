@@ -2,8 +2,8 @@
 // Determines the user at startup, from a sign-in link, an existing session, or anonymous access.
 
 import { ApiError, routes } from '@serai/api';
-import { problemMessage } from '../problem.tsx';
-import { type CurrentUser, client, fetchCurrentUser, signInFromUrl } from './session.ts';
+import { problemMessage } from './problem.tsx';
+import { type CurrentUser, client, fetchCurrentUser, signInFromUrl } from './session/session.ts';
 
 /** The web UI's sign-in state at startup: the current user, or the reason why a sign-in is required. */
 export interface InitialSession {

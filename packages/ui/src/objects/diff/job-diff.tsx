@@ -3,7 +3,7 @@
 
 import type { JobDiff } from '@serai/api';
 import type { JSX } from 'preact';
-import { diffStrings as strings } from '../strings/objects.ts';
+import { diffStrings as strings } from '../../strings/objects.ts';
 import { type DiffLine, type DiffType, diffLines } from './diff-lines.ts';
 
 const signs: Readonly<Record<DiffType, string>> = { Added: '+', Deleted: '−', Edited: '~', None: ' ' };

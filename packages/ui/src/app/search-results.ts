@@ -2,7 +2,7 @@
 // Converts search API matches into results that link to pages. Pure.
 
 import type { FuzzyMatch } from '@serai/api';
-import type { PageEntry } from '../page.ts';
+import type { PageEntry } from './page.ts';
 
 /** One result of the web UI's global search, such as a job, node or page. */
 export interface SearchResult {

@@ -4,11 +4,11 @@
 import { type ApiClient, ApiError, type HostVolumeStub, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { Icon } from '../../design/index.ts';
-import { frameStrings as strings } from '../../strings/frame.ts';
-import { linkTo, to } from '../location.ts';
-import type { PageEntry } from '../page.ts';
-import { client } from '../session/session.ts';
+import { Icon } from '../design/index.ts';
+import { frameStrings as strings } from '../strings/frame.ts';
+import { linkTo, to } from './location.ts';
+import type { PageEntry } from './page.ts';
+import { client } from './session/session.ts';
 import {
   findPages,
   fromFuzzyMatch,
@@ -18,7 +18,7 @@ import {
   type SearchResult,
   type SearchTarget,
   sortResults,
-} from './results.ts';
+} from './search-results.ts';
 
 /** Delay between the last keystroke and the search request, in milliseconds. */
 const debounceMs = 120;

@@ -16,6 +16,7 @@ import { journeyChecks } from './ui/checks/journeys.ts';
 import { questionChecks } from './ui/checks/questions.ts';
 import { tenantChecks } from './ui/checks/tenants.ts';
 import { usageChecks } from './ui/checks/usage.ts';
+import { verdictChecks } from './ui/checks/verdicts.ts';
 import { signedInContext, type UiCheck } from './ui/fixture.ts';
 import { submitSampleJobs } from './ui/sample-jobs.ts';
 
@@ -31,6 +32,7 @@ const checks = [
   ...tenantChecks,
   ...usageChecks,
   ...changingStateChecks,
+  ...verdictChecks,
 ].filter(({ name }) => wanted.test(name));
 
 /** Default timeout for waits in the checks, in milliseconds. */

@@ -193,7 +193,6 @@ export const launchStrings = {
   past: 'Launches',
   none: 'No launches yet',
   noneThisMonth: 'No launches this month',
-  more: (count: number): string => `+${count} more`,
   month: 'Month',
   previousMonth: 'Previous month',
   nextMonth: 'Next month',

@@ -25,6 +25,7 @@ import { must } from '#base';
 import { bindingsOf, sharesVolumesWith, tasksOf } from '#model';
 import type { StateReader } from '#state';
 import { mockNode, mockProjectJob, TestCluster, TestProject } from '#testing';
+import { operationIssues } from '../overview/attention/operations.ts';
 import { projectStopTimeoutMs } from './job-steps.ts';
 
 const JobID = 'shop';
@@ -307,4 +308,20 @@ test('a service that crashed is rescheduled although another fails the release',
   await project.ends(started, 'failed');
   await cluster.advance(120_000, 5_000);
   assert.equal(ids('db').length, 1);
+});
+
+test('a project that is down starts on request, and a release ends the issue of its failed restart', async (t) => {
+  const { cluster, project, release, control, ids } = await start(t);
+  const down = () => project.ends(cluster.call(Project_Down, { JobID }));
+  const issues = () => operationIssues(cluster.state).map(({ kind }) => kind);
+  await release('one');
+  await down();
+  await project.ends(cluster.call(Project_Control, { JobID, Action: 'start', Resume: true }));
+  assert.deepEqual([ids('web').length > 0, ids('db').length > 0], [true, true]);
+
+  await down();
+  await control('restart', [], 'failed');
+  assert.deepEqual(issues(), ['operation-failed']);
+  await release('two');
+  assert.deepEqual(issues(), []);
 });

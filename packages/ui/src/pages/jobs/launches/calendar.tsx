@@ -12,6 +12,7 @@ import {
   PageHeader,
   Section,
   Time,
+  useClipped,
   usePreference,
   type Zone,
 } from '../../../design/index.ts';

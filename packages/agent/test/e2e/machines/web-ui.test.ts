@@ -33,7 +33,7 @@ const image = `${registry}/shop:1`;
 const app = [
   'cd /tmp; printf %s "$GREETING" >index.html; busybox mkdir -p cgi-bin',
   `printf '#!/bin/sh\\necho Status: 500 No; echo\\n' >cgi-bin/broken`,
-  `printf '#!/bin/sh\\necho; busybox killall busybox\\n' >cgi-bin/crash`,
+  `printf '#!/bin/sh\\necho; (busybox sleep 1; busybox killall busybox) >/dev/null 2>&1 &\\n' >cgi-bin/crash`,
   'busybox chmod +x cgi-bin/*; trap exit TERM; busybox httpd -f -p 80 & wait; exit 1',
 ].join('; ');
 

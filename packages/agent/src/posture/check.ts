@@ -57,6 +57,8 @@ export interface ClusterFacts {
     readonly name: string;
     readonly expiresMs: number;
     readonly usesLeft: number;
+    /** The policies that it grants, if it is an invitation. */
+    readonly policies?: readonly string[];
   }[];
   /** When the newest gossip key came into use. `rootKeyMs` is the same for the active root key. */
   readonly gossipKeyMs: number;

@@ -495,6 +495,12 @@ test('a policy that an interpolated bind name can match is in use', () => {
   assert.deepEqual([isUnused('team-a'), isUnused('other')], [false, true]);
 });
 
+test('a policy that an open invitation grants is in use', () => {
+  const invitation = { name: 't', expiresMs: nowMs + 1000, usesLeft: 1, policies: ['viewer'] };
+  const policies = [dev, policy('viewer', 'node { policy = "read" }')];
+  assert.ok(!found({ policies, joinTokens: [invitation] }).includes('policy-unused'));
+});
+
 test('every capability of the anonymous policy is reported', () => {
   for (const [block, capability, check] of [
     ['namespace "a"', 'read-logs', 'anonymous-reads'],

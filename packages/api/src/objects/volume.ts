@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Dynamic host volumes, as in Nomad 1.10 and later.
 
-import { int, list, map, type Static, str, struct, uint } from '../schema.ts';
+import { int, list, map, opt, type Static, str, struct, uint } from '../schema.ts';
 import { Constraint } from './job.ts';
 
 /**
@@ -34,6 +34,44 @@ export const HostVolume = struct('HostVolume', {
   ModifyTime: int,
 });
 export interface HostVolume extends Static<typeof HostVolume> {}
+
+/** What depends on a dynamic host volume. */
+export const HostVolumeUsage = struct('HostVolumeUsage', {
+  /** The unfinished allocations that use it, which prevent its deletion. The name is empty without `read-job`. */
+  Allocations: list(struct('HostVolumeUser', { ID: str, Name: str })),
+  /** The number of its backups. */
+  Backups: int,
+});
+export interface HostVolumeUsage extends Static<typeof HostVolumeUsage> {}
+
+/** A dynamic host volume with its usage, if that was requested. */
+export const HostVolumeDetails = struct('HostVolumeDetails', {
+  ...HostVolume.fields,
+  Usage: opt(HostVolumeUsage),
+});
+export interface HostVolumeDetails extends Static<typeof HostVolumeDetails> {}
+
+/** Describes what the deletion of a dynamic host volume does, for the confirmations of the CLI and the web UI. */
+export function hostVolumeLoss(
+  { Name, Namespace, NodeID, PluginID, Usage }: HostVolumeDetails,
+  isForced = false,
+): string[] {
+  const deletes = `This deletes volume ${Name} in namespace ${Namespace} on node ${NodeID.slice(0, 8)}.`;
+  const unlessForced = isForced ? ', but stays on the disk if the node is down or fails to delete it' : '';
+  const data = PluginID === '' ? 'Its directory remains.' : `Its data is permanently deleted${unlessForced}.`;
+  if (!Usage) return [`${deletes} ${data}`];
+  const { Backups } = Usage;
+  const kept = Backups === 1 ? 'Its backup stays' : `Its ${Backups} backups stay`;
+  return [
+    `${deletes} ${data}`,
+    Backups === 0 ? 'It has no backup.' : `${kept} for the retention period, and for at least a week.`,
+  ];
+}
+
+/** Describes what the deletion of a CSI volume does, for the confirmations of the CLI and the web UI. */
+export const csiVolumeLoss = (id: string, namespace: string): string[] => [
+  `This permanently deletes CSI volume ${id} in namespace ${namespace} with its data.`,
+];
 
 /** The summary of a dynamic host volume that lists return. */
 export const HostVolumeStub = struct('HostVolumeStub', {

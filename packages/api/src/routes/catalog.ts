@@ -7,7 +7,7 @@ import { ServiceRegistrationStub } from '../objects/service.ts';
 import { bool, list, str } from '../schema.ts';
 import { route, routeGroup } from './declare.ts';
 import { whole } from './query.ts';
-import { body, json, putOnly, remove, type Security, smallBodyBytes } from './route.ts';
+import { body, json, keyBodyBytes, putOnly, remove, type Security } from './route.ts';
 
 const reads: Security = {
   callers: 'user',
@@ -68,7 +68,7 @@ export const catalogRoutes = routeGroup('catalog', {
     path: '/v1/operator/catalog/key/:key',
     request: body(KvPair),
     response: json(bool),
-    security: { ...writes, bodyLimitBytes: smallBodyBytes },
+    security: { ...writes, bodyLimitBytes: keyBodyBytes },
   }),
   /** Serai extension: deletes a key if it is still at the modify index `cas`; else 409. */
   deleteKey: route({

@@ -74,6 +74,8 @@ export const dispatchBodyBytes = 128 * 1024;
  * get a 413.
  */
 export const variableBodyBytes = 512 * 1024;
+/** Maximum size in bytes of a request body that holds a KV value, whose 512 KiB grow by a third in Base64. Larger requests get a 413. */
+export const keyBodyBytes = 768 * 1024;
 /**
  * Maximum size in bytes of a request body that holds a Sentinel policy, whose source can double in JSON. Larger
  * requests get a 413.

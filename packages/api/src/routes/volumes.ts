@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Routes for dynamic host volumes. CSI volumes are in csi-volumes.ts.
 
-import { HostVolume, TaskGroupHostVolumeClaim } from '../objects/volume.ts';
+import { HostVolume, HostVolumeDetails, TaskGroupHostVolumeClaim } from '../objects/volume.ts';
 import {
   HostVolume_CheckSeed,
   HostVolume_Create,
@@ -49,13 +49,15 @@ export const volumeRoutes = routeGroup('volumes', {
     args: ({ body }) => body,
     result: ({ Volume, Warnings }) => ({ Volume, Warnings }),
   }),
+  /** Serai extension: `usage` adds the allocations that use the volume, and the number of its backups. */
   getHost: forward({
     by: HostVolume_Get,
     path: '/v1/volume/host/:id',
-    response: json(HostVolume),
+    query: { usage: flag },
+    response: json(HostVolumeDetails),
     blocking: true,
-    args: ({ params }) => ({ ID: params.id }),
-    result: (reply) => found(reply.Volume, 'volume not found'),
+    args: ({ params, query }) => ({ ID: params.id, ...(query.usage && { WithUsage: true }) }),
+    result: ({ Volume, Usage }) => ({ ...found(Volume, 'volume not found'), ...(Usage && { Usage }) }),
   }),
   checkSeed: forward({
     by: HostVolume_CheckSeed,

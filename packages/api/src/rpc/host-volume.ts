@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // HostVolume.*: dynamic host volumes. ClientHostVolume.*: the operations that the node performs for them.
 
-import { HostVolume, HostVolumeStub, TaskGroupHostVolumeClaim } from '../objects/volume.ts';
+import { HostVolume, HostVolumeStub, HostVolumeUsage, TaskGroupHostVolumeClaim } from '../objects/volume.ts';
 import {
   betweenServers,
   clientOnly,
@@ -13,7 +13,7 @@ import {
   writesBetweenServers,
 } from '../permissions/access.ts';
 import { anyOf } from '../permissions/requirement.ts';
-import { bool, int, list, map, ptr, str, struct } from '../schema.ts';
+import { bool, int, list, map, opt, ptr, str, struct } from '../schema.ts';
 import { GenericResponse, method, queryMeta, queryOptions, writeMeta, writeRequest } from './method.ts';
 
 const toRead = anyOf('host-volume-read', 'host-volume-register', 'host-volume-write');
@@ -48,8 +48,12 @@ export const HostVolume_Get = method(
   'HostVolume.Get',
   { ...reads(toRead), namespace: 'object' },
   {
-    request: struct('HostVolumeGetRequest', { ID: str, ...queryOptions }),
-    reply: struct('HostVolumeGetResponse', { Volume: ptr(HostVolume), ...queryMeta }),
+    request: struct('HostVolumeGetRequest', { ID: str, WithUsage: opt(bool), ...queryOptions }),
+    reply: struct('HostVolumeGetResponse', {
+      Volume: ptr(HostVolume),
+      Usage: opt(HostVolumeUsage),
+      ...queryMeta,
+    }),
   },
 );
 const SeedChecked = struct('NodeVolumeSeedChecked', { IsUnwritten: bool });

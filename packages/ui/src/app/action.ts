@@ -58,7 +58,7 @@ export function useClusterActions(): ClusterActions {
       try {
         await change(live, run, done);
       } catch (error) {
-        showToast('bad', error instanceof Error ? error.message : String(error));
+        showToast('bad', error instanceof Error ? error.message : String(error), done || undefined);
       } finally {
         running.delete(done);
       }

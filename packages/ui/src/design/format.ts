@@ -95,4 +95,6 @@ export const toBase64 = (text: string): string =>
 
 /** Decodes a Base64 field of the API as UTF-8 text. Invalid bytes become replacement characters. */
 export const fromBase64 = (base64: string): string =>
-  new TextDecoder().decode(Uint8Array.from(atob(base64), (byte) => byte.charCodeAt(0)));
+  new TextDecoder('utf-8', { ignoreBOM: true }).decode(
+    Uint8Array.from(atob(base64), (byte) => byte.charCodeAt(0)),
+  );

@@ -59,6 +59,7 @@ interface Toast {
   readonly id: number;
   readonly tone: Tone;
   readonly text: string;
+  readonly about: string;
 }
 
 const toastEvents = new EventTarget();
@@ -73,11 +74,11 @@ let succeededAt = 0;
 /** Whether an action of the web UI's user has just succeeded, so that changes to the page are probably its result. */
 export const hasJustActed = (): boolean => Date.now() - succeededAt < effectMs;
 
-/** Shows a toast with the result of an action. */
-export function showToast(tone: Tone, text: string): void {
+/** Shows a toast with the result of an action. It replaces an earlier one that is `about` the same. */
+export function showToast(tone: Tone, text: string, about = text): void {
   lastId += 1;
   if (tone === 'good') succeededAt = Date.now();
-  toastEvents.dispatchEvent(new CustomEvent<Toast>('say', { detail: { id: lastId, tone, text } }));
+  toastEvents.dispatchEvent(new CustomEvent<Toast>('say', { detail: { id: lastId, tone, text, about } }));
 }
 
 /** Renders the current toasts. The application frame mounts it once, and passes the current page's path. */
@@ -88,7 +89,10 @@ export function Toasts({ path }: { readonly path: string }): JSX.Element {
     const drop = (id: number): void => setList((now) => now.filter((each) => each.id !== id));
     const add = (event: Event): void => {
       const { detail } = event as CustomEvent<Toast>;
-      setList((now) => [...now.filter(({ text }) => text !== detail.text).slice(-3), detail]);
+      setList((now) => [
+        ...now.filter(({ text, about }) => text !== detail.text && about !== detail.about).slice(-3),
+        detail,
+      ]);
       if (detail.tone !== 'bad') setTimeout(() => drop(detail.id), shownMs);
     };
     toastEvents.addEventListener('say', add);

@@ -271,6 +271,11 @@ export const pages: readonly PageEntry[] = [
     title: pageTitles.access,
     load: () => import('./access/policies/policy.tsx'),
   },
+  {
+    path: 'access-control/new-policy',
+    title: pageTitles.access,
+    load: () => import('./access/policies/policy.tsx'),
+  },
   { path: 'access-control/:view', title: pageTitles.access, load: () => import('./access/access.tsx') },
   // The path in Nomad's UI, which is also the OIDC redirect URI.
   { path: 'settings/tokens', title: pageTitles.access, load: () => import('./access/access.tsx') },

@@ -73,6 +73,7 @@ export const backupStrings = {
   nodeHint: 'Empty keeps the volume on its node, or chooses another if that one is not ready.',
   restoring: (name: string): string => `The restore of ${name} has started`,
   operations: 'Recent operations',
+  allOperations: 'All operations',
   noOperations: 'No operations',
   operation: 'Operation',
   kinds: {

@@ -31,6 +31,7 @@ export const designStrings = {
   previous: 'Previous',
   next: 'Next',
   showChanges: (count: number): string => `Show ${pluralize(count, 'change')}`,
+  showMore: (count: number): string => `Show ${count} more`,
   working: 'Working…',
   dismiss: 'Dismiss',
   noRows: 'No items',
@@ -45,6 +46,7 @@ export const conflictStrings = {
   mine: 'Your draft',
   keep: 'Keep my draft',
   discard: 'Discard my draft',
+  notSaved: 'Not saved, because someone else changed it first.',
   unresolved: 'Keep or discard your draft first',
 } as const;
 

@@ -88,6 +88,7 @@ export const signInStrings = {
   copyUnsaved: 'Copy the unsaved job files and policies',
   linkUsed: 'This link has expired or was already used. Links from “serai ui -authenticate” work once.',
   providerFailed: (provider: string, why: string): string => `Sign-in with ${provider} failed: ${why}`,
+  waiting: 'Waiting for the identity provider…',
   notStartedHere: 'The sign-in was not started in this tab. Start it again here.',
 } as const;
 

@@ -27,11 +27,22 @@ export const meshStrings = {
   deniedCount: 'Denied',
   failed: 'Failed',
   lastError: 'Last error',
-  allow: 'Allow',
-  allowTitle: (source: string, destination: string): string =>
-    `Allow ${source} to connect to ${destination}?`,
-  allowHint: 'This saves an intention for the two services, and replaces a deny intention between them.',
-  nowAllowed: (source: string, destination: string): string => `${source} may now connect to ${destination}`,
+  changes: {
+    allow: {
+      action: 'Allow',
+      title: (source: string, destination: string): string => `Allow ${source} to connect to ${destination}?`,
+      hint: 'This saves an intention for the two services, and replaces a deny intention between them.',
+      done: (source: string, destination: string): string => `${source} may now connect to ${destination}`,
+    },
+    deny: {
+      action: 'Deny',
+      title: (source: string, destination: string): string =>
+        `Deny connections from ${source} to ${destination}?`,
+      hint: 'Open connections are closed. The intention takes precedence over wildcards and mesh_allow.',
+      done: (source: string, destination: string): string =>
+        `${source} may no longer connect to ${destination}`,
+    },
+  },
   intentions: 'Intentions',
   noIntentions: 'No intentions yet.',
   action: 'Action',

@@ -14,10 +14,7 @@ export const recordStrings = {
   deleted: (noun: string, name: string): string => `Deleted ${noun} ${name}`,
   exists: (noun: string, name: string): string =>
     `The ${noun} ${name} already exists. Open it to edit it, or choose another name.`,
-  conflict: (noun: string, name: string): string =>
-    `Someone else changed or deleted the ${noun} ${name}. Discard your changes and edit it again.`,
   needsName: 'Enter a name.',
-  notSaved: 'Nothing was saved.',
   commaHint: 'Separate names with commas.',
   notWhole: 'enter a whole number',
   meta: 'Metadata',

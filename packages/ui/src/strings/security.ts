@@ -61,6 +61,7 @@ export const accessStrings = {
     policies: 'Policies',
     description: 'Description',
     tokens: 'Tokens',
+    accessor: 'Accessor ID',
     job: 'For tasks of',
   },
   never: 'never',
@@ -91,22 +92,36 @@ export const accessStrings = {
     '720h': 'in 30 days',
     '': 'never',
   },
-  secret: 'Secret ID of the new token',
+  secret: 'New secret ID',
+  copyAccessor: (name: string): string => `Copy the accessor ID of ${name}`,
   secretHint: 'It is shown only once and can’t be retrieved later. Share it securely.',
   usageHint: 'The CLI and other clients read it from the environment:',
   delete: 'Delete',
   deleteToken: (name: string): string => `Delete ${name}?`,
   deleteTokenHint: 'Requests with this token will be denied immediately.',
   deleteRole: (name: string): string => `Delete role ${name}?`,
-  roleConflict: (name: string): string =>
-    `Someone else changed role ${name}. Discard your changes, then reopen this dialog.`,
   deleteRoleHint: 'Tokens with this role lose its permissions.',
   deletePolicy: (name: string): string => `Delete policy ${name}?`,
   deletePolicyHint: 'Tokens and roles lose this policy. A new policy of the same name won’t apply to them.',
   deleted: (name: string): string => `Deleted ${name}`,
   saved: (name: string): string => `Saved ${name}`,
   own: 'yours',
+  choosePolicy: 'Choose at least one policy.',
   choosePolicies: 'Choose at least one policy or role.',
+} as const;
+
+/** UI strings of the dialog that rotates a token's secret. */
+export const rotationStrings = {
+  action: 'Rotate',
+  title: (name: string): string => `Rotate the secret of ${name}?`,
+  hint: 'The accessor ID, the permissions and the expiry stay. The old secret’s web UI sessions end with it.',
+  own: 'This would sign you out before you see the new secret. Run: serai acl token rotate self',
+  overlap: 'The old secret stops working',
+  overlaps: { '0s': 'at once', '1h': 'in an hour', '24h': 'in a day' },
+  force: 'Rotate it anyway (-force)',
+  anyway: 'Rotate anyway',
+  review: 'The old secret still works. Read the warning, then confirm again.',
+  done: (name: string): string => `Rotated ${name}`,
 } as const;
 
 /** UI strings of the page on which an ACL policy is edited and tested. */
@@ -139,8 +154,7 @@ export const policyStrings = {
   noName: 'A policy needs a name.',
   exists: (name: string): string =>
     `A policy named ${name} already exists. Open it to edit it, or choose another name.`,
-  conflict: (name: string): string =>
-    `Someone else changed or deleted policy ${name}. Discard your changes and edit it again.`,
+  workload: 'Workload',
   testToken: 'Create a 10-minute test token',
   line: (line: number): string => `line ${line}`,
 } as const;
@@ -185,7 +199,6 @@ export const certificateStrings = {
   issued: 'Issued certificates',
   find: 'Find a certificate',
   noMatch: 'No matching certificates',
-  more: (count: number): string => `${pluralize(count, 'more expires', 'more expire')} later.`,
   roles: { client: 'client', server: 'server', cli: 'CLI' } as Readonly<Record<string, string>>,
   authority: 'Certificate authority',
   root: 'Root CA expires',
@@ -304,8 +317,8 @@ export const variableStrings = {
   deleteTitle: (path: string): string => `Delete ${path}?`,
   deleteHint: 'Tasks that read it will no longer start.',
   deleted: (path: string): string => `Deleted ${path}`,
-  deleteConflict: 'Someone else changed this variable, so it was not deleted. Show its values again first.',
-  conflict: 'Someone else changed this variable. Discard your changes and edit it again.',
+  changed: 'The values have changed. Show them again to see the current ones.',
+  notFound: (name: string): string => `Variable ${name} was not found`,
   readBy: 'Readable by',
   readers: {
     job: (job: string): string => `tasks of job ${job}`,

@@ -33,6 +33,8 @@ main = rule {
   testHint: 'Runs the text in the editor against a job of this cluster. Nothing is saved.',
   job: 'Job',
   run: 'Test',
+  findJob: 'Find a job',
+  moreJobs: (shown: number): string => `Only the first ${shown} jobs are listed. Search for the others.`,
   noJobs: 'There is no job to test against.',
   passes: (job: string): string => `Job ${job} passes`,
   fails: (job: string): string => `Job ${job} fails`,

@@ -39,9 +39,16 @@ const matchesAll = (pattern = ''): boolean => /^\*+$/.test(pattern);
 /** Whether a capability changes nothing. Any other counts as a write, so that new ones are reported by default. */
 const onlyReads = (capability: string): boolean =>
   /(^|-)(read|list|readonly)(-|$)/.test(capability) || ['parse-job', 'plan-job'].includes(capability);
-const usedPolicies = ({ tokens, roles, bindingRules, policies }: ClusterFacts): ReadonlySet<string> =>
+const usedPolicies = ({
+  tokens,
+  roles,
+  bindingRules,
+  policies,
+  joinTokens,
+}: ClusterFacts): ReadonlySet<string> =>
   new Set([
     ...tokens.flatMap(({ Policies }) => Policies ?? []),
+    ...joinTokens.flatMap((token) => token.policies ?? []),
     ...roles.flatMap(({ Policies }) => (Policies ?? []).map(({ Name }) => Name)),
     ...bindingRules
       .filter(({ BindType }) => BindType === 'policy')

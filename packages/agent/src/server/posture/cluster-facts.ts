@@ -65,10 +65,11 @@ export function auditInputFromState(state: StateReader): OfState {
       notAfterMs: Date.parse(NotAfter),
       isActive: State === 'active',
     })),
-    joinTokens: [...state.list('joinTokens')].map(({ ID, Expires, UsesLeft }) => ({
+    joinTokens: [...state.list('joinTokens')].map(({ ID, Expires, UsesLeft, Grant }) => ({
       name: ID,
       expiresMs: Date.parse(Expires),
       usesLeft: UsesLeft,
+      policies: Grant?.Policies ?? [],
     })),
     ...keyTimes(state),
   };

@@ -6,6 +6,7 @@ import {
   ClientHostVolume_Delete,
   type HostVolume,
   type HostVolume_Delete,
+  type HostVolumeUsage,
   make,
 } from '@serai/api';
 import { AppError } from '#base';
@@ -19,9 +20,11 @@ import {
   type StateReader,
   unmarkVolumeDeletion,
 } from '#state';
+import type { AccessGuard } from '../authz/guard.ts';
 import { callNode } from '../cluster/to-node.ts';
 import type { Args, Reply, ServerCall } from '../core/endpoint.ts';
 import type { VolumeContext } from './context.ts';
+import { backupsOf } from './replicas/replica-set.ts';
 
 type DeleteReply = Reply<typeof HostVolume_Delete>;
 
@@ -147,6 +150,17 @@ async function cancelDeletion({ writes }: VolumeContext, volume: HostVolume): Pr
     return isOwn;
   });
   return result;
+}
+
+/** Returns what prevents a volume's deletion, and how many backups would outlast it. */
+export function usageOf(state: StateReader, volume: HostVolume, guard: AccessGuard): HostVolumeUsage {
+  const source = state.get('backupSources', volume.ID);
+  return {
+    Allocations: usersOf(state, volume)
+      .filter((alloc) => !isTerminal(alloc))
+      .map(({ ID, Name, Namespace }) => ({ ID, Name: guard.has('read-job', Namespace) ? Name : '' })),
+    Backups: source ? backupsOf(state, source).length : 0,
+  };
 }
 
 /** Returns the unfinished and finished allocations that were placed on a volume. */

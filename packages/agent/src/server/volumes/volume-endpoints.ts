@@ -10,6 +10,7 @@ import {
   HostVolume_List,
   HostVolume_Register,
   HostVolumeStub,
+  type HostVolumeUsage,
   TaskGroupHostVolumeClaim,
   TaskGroupHostVolumeClaim_Delete,
   TaskGroupHostVolumeClaim_List,
@@ -22,7 +23,7 @@ import { type Endpoint, endpoint } from '../core/endpoint.ts';
 import { query } from '../core/query.ts';
 import type { VolumeContext } from './context.ts';
 import { isUnwrittenVolume } from './seed-check.ts';
-import { removeHostVolume } from './volume-deletion.ts';
+import { removeHostVolume, usageOf } from './volume-deletion.ts';
 import { upsertHostVolume } from './volume-writes.ts';
 
 /** Returns the `HostVolume.*` and `TaskGroupHostVolumeClaim.*` endpoints. */
@@ -32,14 +33,19 @@ export function volumeEndpoints(context: VolumeContext): readonly Endpoint[] {
     endpoint(HostVolume_Register, (args, rpc) => upsertHostVolume(context, { args, rpc, isCreate: false })),
     endpoint(HostVolume_Delete, (args, rpc) => removeHostVolume(context, args, rpc)),
     endpoint(HostVolume_Get, (args, rpc) =>
-      query<{ readonly Volume: HostVolume | null }>(context, { args, rpc }, (snapshot, watch) => {
-        watch.row('hostVolumes', args.ID);
-        const row = rpc.guard.ifVisible(snapshot.get('hostVolumes', args.ID));
-        if (!row) return { index: snapshot.tableIndex('hostVolumes'), value: { Volume: null } };
-        watch.row('nodes', row.NodeID);
-        const index = Math.max(row.ModifyIndex, snapshot.node(row.NodeID)?.ModifyIndex ?? 0);
-        return { index, value: { Volume: withHostVolumeState(snapshot, row) } };
-      }),
+      query<{ readonly Volume: HostVolume | null; readonly Usage?: HostVolumeUsage }>(
+        context,
+        { args, rpc },
+        (snapshot, watch) => {
+          watch.row('hostVolumes', args.ID);
+          const row = rpc.guard.ifVisible(snapshot.get('hostVolumes', args.ID));
+          if (!row) return { index: snapshot.tableIndex('hostVolumes'), value: { Volume: null } };
+          watch.row('nodes', row.NodeID);
+          const index = Math.max(row.ModifyIndex, snapshot.node(row.NodeID)?.ModifyIndex ?? 0);
+          const usage = args.WithUsage && { Usage: usageOf(snapshot, row, rpc.guard) };
+          return { index, value: { Volume: withHostVolumeState(snapshot, row), ...usage } };
+        },
+      ),
     ),
     endpoint(HostVolume_CheckSeed, async ({ ID }, { guard, signal }) => {
       const volume = guard.ifVisible(context.store.snapshot().get('hostVolumes', ID));

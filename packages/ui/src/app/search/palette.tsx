@@ -175,7 +175,7 @@ async function search(api: ApiClient, text: string, signal: AbortSignal): Promis
             results: Object.entries(Matches ?? {}).flatMap(([kind, ids]) =>
               (ids ?? []).slice(0, maxPerKind).map((id) => fromPrefixMatch(kind, id)),
             ),
-            cut: Object.values(Truncations ?? {}).includes(true),
+            cut: isCut(Matches, Truncations),
           }))
       : none,
     api.value(routes.search.fuzzy, { body: { Text: text, Context: 'all' }, options, signal }).then(
@@ -183,7 +183,7 @@ async function search(api: ApiClient, text: string, signal: AbortSignal): Promis
         results: Object.entries(Matches ?? {}).flatMap(([kind, matches]) =>
           (matches ?? []).slice(0, maxPerKind).map((match) => fromFuzzyMatch(kind, match)),
         ),
-        cut: Object.values(Truncations ?? {}).includes(true),
+        cut: isCut(Matches, Truncations),
       }),
       skipped,
     ),
@@ -202,7 +202,7 @@ async function search(api: ApiClient, text: string, signal: AbortSignal): Promis
                 scope: Address,
                 target: { kind: 'node', id: ID } as const,
               })),
-              cut: false,
+              cut: (nodes ?? []).length > maxPerKind,
             }),
             skipped,
           )
@@ -214,6 +214,14 @@ async function search(api: ApiClient, text: string, signal: AbortSignal): Promis
     failed: parts.some((part) => 'failed' in part && part.failed === true),
   };
 }
+
+/** Whether the server or the palette has left out matches. */
+const isCut = (
+  matches: Readonly<Record<string, readonly unknown[] | null>> | null,
+  truncations: Readonly<Record<string, boolean>> | null,
+): boolean =>
+  Object.values(truncations ?? {}).includes(true) ||
+  Object.values(matches ?? {}).some((found) => (found ?? []).length > maxPerKind);
 
 const none: Omit<Found, 'text'> = { results: [], cut: false };
 

@@ -70,6 +70,15 @@ export function SignInForm({ onDone, reason }: SignInProps): JSX.Element {
 function Providers(): JSX.Element | null {
   const [methods, setMethods] = useState<readonly ACLAuthMethodStub[]>([]);
   const [failure, setFailure] = useState('');
+  const [asked, setAsked] = useState('');
+  const start = async (method: string): Promise<void> => {
+    setFailure('');
+    setAsked(method);
+    await startOidcSignIn(method).catch((error) =>
+      setFailure(strings.providerFailed(method, problemMessage(error))),
+    );
+    setAsked('');
+  };
   useEffect(() => {
     client()
       .value(routes.aclAuthMethods.list, {})
@@ -88,7 +97,8 @@ function Providers(): JSX.Element | null {
         <Button
           key={Name}
           kind={Default ? 'main' : 'plain'}
-          onClick={() => void startOidcSignIn(Name).catch((error) => setFailure(problemMessage(error)))}
+          busy={asked === Name}
+          onClick={() => void start(Name)}
         >
           {strings.with(Name)}
         </Button>

@@ -4,15 +4,7 @@
 import { ACLRole, make, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import {
-  client,
-  DiscardDraft,
-  ProblemNotice,
-  to,
-  useClusterActions,
-  useDraft,
-  usePermissions,
-} from '../../app/index.ts';
+import { client, ProblemNotice, to, useClusterActions, useDraft, usePermissions } from '../../app/index.ts';
 import {
   Button,
   Checkbox,
@@ -25,7 +17,9 @@ import {
 } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { ConfirmDeletion, useWriteGuard } from '../../objects/index.ts';
+import { conflictStrings } from '../../strings/design.ts';
 import { accessStrings as strings } from '../../strings/security.ts';
+import { conflictOf, labeledLines } from '../../widgets/records/index.ts';
 
 const detailColumns: readonly Column<ACLRole>[] = [
   {
@@ -109,9 +103,9 @@ export function Roles(): JSX.Element {
       {edited && (
         <EditRole
           role={edited}
-          revision={revisionOf(edited)}
+          stored={edited.ID === '' ? edited : value?.find(({ ID }) => ID === edited.ID)}
+          disabledReason={disabledReason}
           onClose={() => setEdited(undefined)}
-          onDone={retry}
         />
       )}
       {pending && (
@@ -128,7 +122,6 @@ export function Roles(): JSX.Element {
               () => client().value(routes.aclRoles.delete, { params, query: { cascade: true } }),
               strings.deleted(pending.Name),
             );
-            retry();
           }}
         >
           <p>{strings.deleteRoleHint}</p>
@@ -138,16 +131,25 @@ export function Roles(): JSX.Element {
   );
 }
 
+const describe = ({ Name, Description, Policies }: ACLRole): string =>
+  labeledLines([
+    [strings.name, Name],
+    [strings.description, Description],
+    [strings.policies, Policies?.map((policy) => policy.Name).join(', ')],
+  ]);
+
 function EditRole(props: {
   readonly role: ACLRole;
-  readonly revision: number;
+  /** Its current version, or undefined if it was deleted. */
+  readonly stored: ACLRole | undefined;
+  readonly disabledReason: string | undefined;
   readonly onClose: () => void;
-  readonly onDone: () => void;
 }): JSX.Element {
-  const { role, onClose, onDone } = props;
+  const { role, onClose } = props;
   // The draft keeps the modify index that the edit began with.
   const draft = useDraft<ACLRole>(`role ${role.ID}`);
-  const form = draft.value ?? role;
+  const form = draft.value ?? props.stored ?? role;
+  const { conflict, disabledReason } = conflictOf(draft, props.stored, describe);
   const chosen = (form.Policies ?? []).map(({ Name }) => Name);
   const setChosen = (names: readonly string[]): void =>
     draft.set({ ...form, Policies: names.map((Name) => ({ Name })) });
@@ -162,24 +164,29 @@ function EditRole(props: {
     const body = { ...form, Name: form.Name.trim() };
     await guard.confirm('role', body.Name, body);
     const save = async (): Promise<unknown> => {
-      if (role.ID === '') return await client().value(routes.aclRoles.create, { body });
+      if (form.ModifyIndex === 0)
+        return await client().value(routes.aclRoles.create, { body: { ...body, ID: '' } });
       const params = { id: role.ID };
       const current = await client().value(routes.aclRoles.get, { params });
-      if (current.ModifyIndex !== form.ModifyIndex) throw new Error(strings.roleConflict(role.Name));
+      if (current.ModifyIndex !== form.ModifyIndex) throw new Error(conflictStrings.notSaved);
       return await client().value(routes.aclRoles.put, { params, body });
     };
     await change(save, strings.saved(body.Name));
-    draft.discard();
-    onDone();
   };
   return (
     <ConfirmDialog
       title={role.ID === '' ? strings.newRole : role.Name}
       action={strings.save}
-      revision={props.revision}
+      disabledReason={
+        props.disabledReason ?? disabledReason ?? (chosen.length === 0 ? strings.choosePolicy : undefined)
+      }
       run={run}
-      onClose={onClose}
+      onClose={() => {
+        draft.discard();
+        onClose();
+      }}
     >
+      {conflict}
       <Field
         label={strings.name}
         value={form.Name}
@@ -202,7 +209,6 @@ function EditRole(props: {
           />
         ))}
       </fieldset>
-      <DiscardDraft draft={draft} />
       {guard.dialog}
     </ConfirmDialog>
   );

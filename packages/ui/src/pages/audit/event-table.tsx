@@ -59,10 +59,13 @@ const columns: readonly Column<AuditEvent>[] = [
   {
     key: 'what',
     title: strings.columns.action,
-    cell: ({ Operation, Count = 0 }) => (
+    cell: (event) => (
       <>
-        <code>{Operation.split(/(?<=\.)/).flatMap((part, at) => [part, <wbr key={at} />])}</code>
-        {Count > 0 && <span class="muted"> {strings.repeats(Count)}</span>}
+        <code>{event.Operation.split(/(?<=\.)/).flatMap((part, at) => [part, <wbr key={at} />])}</code>
+        {event.Count ? <span class="muted"> {strings.repeats(event.Count)}</span> : null}
+        <small class="if-narrow">
+          <ObjectCell event={event} />
+        </small>
       </>
     ),
   },

@@ -12,7 +12,6 @@ import {
   type PageProps,
   to,
   useClusterActions,
-  useDraft,
   useTitle,
 } from '../../app/index.ts';
 import {
@@ -23,10 +22,12 @@ import {
   Notice,
   PageHeader,
   toBase64,
+  ValueField,
 } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
-import { Loaded } from '../../objects/index.ts';
+import { conflictStrings, designStrings } from '../../strings/design.ts';
 import { kvStrings as strings } from '../../strings/storage.ts';
+import { type Edit, Editing } from '../../widgets/records/index.ts';
 import { kvCrumbs } from './crumbs.ts';
 
 const permission = 'write on agent';
@@ -41,9 +42,19 @@ export function Page({ query }: PageProps): JSX.Element {
   const result = useLive(routes.catalog.getKey, isAddressable(key) ? { params: { key } } : undefined, {
     everyMs: 2_000,
   });
-  if (key === '') return <KeyForm pair={make(KvPair, { Key: query.get('prefix') ?? '' })} />;
-  if (!isAddressable(key)) return <EmptyState title={strings.invalidKey} />;
-  return <Loaded result={result}>{(pair) => <KeyForm key={key} pair={pair} />}</Loaded>;
+  const blank = key === '' ? make(KvPair, { Key: query.get('prefix') ?? '' }) : undefined;
+  if (!blank && !isAddressable(key)) return <EmptyState title={strings.invalidKey} />;
+  return (
+    <Editing
+      key={key}
+      name={blank ? `new key ${blank.Key}` : `key ${key}`}
+      result={result}
+      blank={blank}
+      describe={({ Value }) => fromBase64(Value ?? '')}
+    >
+      {(edit) => <KeyForm {...edit} />}
+    </Editing>
+  );
 }
 
 /** Returns a rejection handler that replaces a failed check-and-set with `message`. */
@@ -53,40 +64,31 @@ const explainConflict =
     throw cause instanceof ApiError && cause.status === 409 ? new Error(message) : cause;
   };
 
-interface Form {
-  readonly key: string;
-  readonly text: string;
-  /** The modify index that the edit started from, or 0 for a new key. */
-  readonly index: number;
-}
-
-function KeyForm({ pair }: { readonly pair: KvPair }): JSX.Element {
-  const isNew = pair.ModifyIndex === 0;
-  const stored = fromBase64(pair.Value ?? '');
+function KeyForm({ stored, value: pair, draft, conflict, disabledReason }: Edit<KvPair>): JSX.Element {
+  const { Key: key } = pair;
+  const isNew = stored?.ModifyIndex === 0;
+  const text = fromBase64(pair.Value ?? '');
   // A text area would silently change anything else.
-  const isText = toBase64(stored) === (pair.Value ?? '') && !/[\r\0]/.test(stored);
-  const draft = useDraft<Form>(`${isNew ? 'new key' : 'key'} ${pair.Key}`);
-  const form = draft.value ?? { key: pair.Key, text: stored, index: pair.ModifyIndex };
+  const isText = toBase64(text) === (pair.Value ?? '') && !text.includes('\0');
   const { act } = useClusterActions();
   const save = (): Promise<void> =>
     act(async () => {
-      const body = { ...pair, Key: form.key, Value: toBase64(form.text), ModifyIndex: form.index };
       await client()
-        .value(routes.catalog.putKey, { params: { key: form.key }, body })
-        .catch(explainConflict(isNew ? strings.exists(form.key) : strings.conflict));
+        .value(routes.catalog.putKey, { params: { key }, body: pair })
+        .catch(explainConflict(isNew ? strings.exists(key) : conflictStrings.notSaved));
       draft.discard();
-      if (isNew) navigate(to('kv/edit', { key: form.key }), { replace: true });
-    }, strings.saved(form.key));
-  const problem = isText ? (isAddressable(form.key) ? undefined : strings.invalidKey) : strings.binary;
+      if (isNew) navigate(to('kv/edit', { key }), { replace: true });
+    }, strings.saved(key));
+  const problem = isText ? (isAddressable(key) ? disabledReason : strings.invalidKey) : strings.binary;
   return (
     <>
       <PageHeader
-        title={isNew ? strings.create : pair.Key}
-        crumbs={kvCrumbs(isNew ? `${pair.Key}-` : pair.Key)}
+        title={isNew ? strings.create : key}
+        crumbs={kvCrumbs(isNew ? `${stored.Key}-` : key)}
         actions={
           <>
             <DiscardDraft draft={draft} />
-            {!isNew && <DeleteKey pair={pair} />}
+            {!isNew && stored && <DeleteKey pair={stored} />}
             <GuardedButton
               permission={permission}
               kind="main"
@@ -100,23 +102,24 @@ function KeyForm({ pair }: { readonly pair: KvPair }): JSX.Element {
       >
         {strings.hint}
       </PageHeader>
-      {pair.Session && <Notice tone="warn" title={strings.locked(pair.Session)} />}
+      {conflict}
+      {stored?.Session && <Notice tone="warn" title={strings.locked(stored.Session)} />}
       <div class="form wide">
         {isNew && (
           <Field
             label={strings.key}
             hint={strings.keyHint}
-            value={form.key}
-            onChange={(key) => draft.set({ ...form, key })}
+            value={key}
+            onChange={(Key) => draft.set({ ...pair, Key })}
             required
           />
         )}
         {isText ? (
-          <Field
+          <ValueField
             label={strings.value}
             lines={14}
-            value={form.text}
-            onChange={(text) => draft.set({ ...form, text })}
+            value={text}
+            onChange={(next) => draft.set({ ...pair, Value: toBase64(next) })}
           />
         ) : (
           <Notice tone="off" title={strings.binary}>
@@ -134,7 +137,7 @@ function DeleteKey({ pair: { Key: key, ModifyIndex } }: { readonly pair: KvPair 
   const remove = async (): Promise<void> => {
     await client()
       .value(routes.catalog.deleteKey, { params: { key }, query: { cas: ModifyIndex } })
-      .catch(explainConflict(strings.conflict));
+      .catch(explainConflict(designStrings.outdated));
     navigate(to('kv', { prefix: key.slice(0, key.lastIndexOf('/') + 1) }));
   };
   return (

@@ -4,14 +4,22 @@
 import { routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { type PageProps, setQuery, to, usePermissions } from '../../app/index.ts';
-import { EmptyState, LinkButton, Notice, PageHeader, SearchField, Table } from '../../design/index.ts';
+import {
+  EmptyState,
+  LinkButton,
+  Notice,
+  PageHeader,
+  SearchField,
+  Table,
+  useFirstRows,
+} from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { Loaded } from '../../objects/index.ts';
 import { kvStrings as strings } from '../../strings/storage.ts';
 import { kvCrumbs } from './crumbs.ts';
 
-/** Maximum number of keys that the web UI lists for one directory of the key/value store. */
-const maxListedKeys = 500;
+/** Number of keys that are listed at first, and added by each click. */
+const keysPerStep = 500;
 
 /** The page that lists the keys and directories under `?prefix=` in the catalog's key/value store. */
 export function Page({ query }: PageProps): JSX.Element {
@@ -42,39 +50,42 @@ export function Page({ query }: PageProps): JSX.Element {
 }
 
 function Keys({ prefix, find }: { readonly prefix: string; readonly find: string }): JSX.Element {
+  const result = useLive(routes.catalog.keys, { options: { prefix } }, { everyMs: 10_000 });
+  const all = result.value ?? [];
+  const [keys, more] = useFirstRows(
+    all.filter(
+      (key) => key !== prefix && key.slice(prefix.length).toLowerCase().includes(find.toLowerCase()),
+    ),
+    keysPerStep,
+  );
+  const isKey = all.includes(prefix);
   return (
-    <Loaded result={useLive(routes.catalog.keys, { options: { prefix } }, { everyMs: 10_000 })}>
-      {(all) => {
-        const keys = (all ?? []).filter(
-          (key) => key !== prefix && key.slice(prefix.length).toLowerCase().includes(find.toLowerCase()),
-        );
-        const isKey = all?.includes(prefix) === true;
-        return (
-          <>
-            {isKey && (
-              <Notice tone="off" title={strings.directoryKey(prefix)}>
-                {strings.directoryKeyHint}
-              </Notice>
-            )}
-            <Table
-              label={strings.title}
-              rows={keys.slice(0, maxListedKeys)}
-              keyOf={(key) => key}
-              href={(key) => (key.endsWith('/') ? to('kv', { prefix: key }) : to('kv/edit', { key }))}
-              columns={[{ key: 'key', title: strings.key, cell: (key) => key.slice(prefix.length) }]}
-              list={find}
-              empty={
-                find === '' ? (
-                  <EmptyState title={isKey ? strings.noOthers : strings.none}>{strings.noneHint}</EmptyState>
-                ) : (
-                  <EmptyState title={strings.noMatch} />
-                )
-              }
-            />
-            {keys.length > maxListedKeys && <p class="muted">{strings.more(keys.length - maxListedKeys)}</p>}
-          </>
-        );
-      }}
+    <Loaded result={result}>
+      {() => (
+        <>
+          {isKey && (
+            <Notice tone="off" title={strings.directoryKey(prefix)}>
+              {strings.directoryKeyHint}
+            </Notice>
+          )}
+          <Table
+            label={strings.title}
+            rows={keys}
+            keyOf={(key) => key}
+            href={(key) => (key.endsWith('/') ? to('kv', { prefix: key }) : to('kv/edit', { key }))}
+            columns={[{ key: 'key', title: strings.key, cell: (key) => key.slice(prefix.length) }]}
+            list={`${find} ${more ? keys.length : ''}`}
+            empty={
+              find === '' ? (
+                <EmptyState title={isKey ? strings.noOthers : strings.none}>{strings.noneHint}</EmptyState>
+              ) : (
+                <EmptyState title={strings.noMatch} />
+              )
+            }
+          />
+          {more}
+        </>
+      )}
     </Loaded>
   );
 }

@@ -26,6 +26,7 @@ import {
   Section,
   Table,
   Time,
+  useFirstRows,
   useNow,
 } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
@@ -120,6 +121,7 @@ function List(props: {
   const fitting = newest.filter(
     (each) => nameOf(each).toLowerCase().includes(wanted) || each.Holder.startsWith(wanted),
   );
+  const [rows, more] = useFirstRows(fitting, maxRows);
   return (
     <Section title={strings.issued}>
       {newest.length > manyRows && (
@@ -128,13 +130,13 @@ function List(props: {
         </div>
       )}
       <CertificateTable
-        rows={fitting.slice(0, maxRows)}
+        rows={rows}
         nameOf={nameOf}
         isNode={({ Role, Holder }) => Role === 'client' && names.has(Holder)}
         disabledReason={disabledReason}
         onRevoke={props.onRevoke}
       />
-      {fitting.length > maxRows && <p class="muted">{strings.more(fitting.length - maxRows)}</p>}
+      {more}
     </Section>
   );
 }

@@ -58,12 +58,14 @@ function NewMachine({ onCreated }: { readonly onCreated: () => void }): JSX.Elem
   const [pool, setPool] = useState('');
   const [uses, setUses] = useState('1');
   const [span, setSpan] = useState('1h');
-  const [token, setToken] = useState('');
-  const disabledReason = usePermissions(['management']).deniedReason('management');
+  // A token is valid for one role only.
+  const [tokens, setTokens] = useState<Partial<Record<Role, string>>>({});
+  const token = tokens[role];
+  const wrongUses = /^[1-9]\d*$/.test(uses) ? undefined : strings.invalidUses;
+  const disabledReason = usePermissions(['management']).deniedReason('management') ?? wrongUses;
   const { act } = useClusterActions();
   const create = (): Promise<void> =>
     act(async () => {
-      if (!/^[1-9]\d*$/.test(uses)) throw new Error(strings.invalidUses);
       const body = {
         Role: role,
         NodePool: role === 'client' ? pool.trim() : '',
@@ -71,7 +73,8 @@ function NewMachine({ onCreated }: { readonly onCreated: () => void }): JSX.Elem
         TTL: parseDuration(span) ?? 0,
         Uses: Number(uses),
       };
-      setToken((await client().value(routes.pki.createJoinToken, { body })).Token);
+      const { Token } = await client().value(routes.pki.createJoinToken, { body });
+      setTokens({ [role]: Token });
       onCreated();
     }, '');
   return (
@@ -96,7 +99,7 @@ function NewMachine({ onCreated }: { readonly onCreated: () => void }): JSX.Elem
           {role === 'client' && (
             <Field label={strings.pool} value={pool} onChange={setPool} placeholder="default" />
           )}
-          <Field label={strings.uses} type="number" value={uses} onChange={setUses} />
+          <Field label={strings.uses} type="number" value={uses} onChange={setUses} error={wrongUses} />
           <Select
             label={strings.validFor}
             value={span}
@@ -110,7 +113,7 @@ function NewMachine({ onCreated }: { readonly onCreated: () => void }): JSX.Elem
           </Button>
         </div>
       </form>
-      {token !== '' && <JoinCommand token={token} role={role} />}
+      {token && <JoinCommand token={token} role={role} />}
     </>
   );
 }

@@ -14,14 +14,15 @@ import {
   Section,
   Time,
   type Tone,
+  useFirstRows,
 } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { postureStrings as strings } from '../../strings/security.ts';
 import { Credentials } from './credentials.tsx';
 
 const tones: Readonly<Record<string, Tone>> = { high: 'bad', medium: 'warn', low: 'busy', note: 'busy' };
-/** Maximum number of locations listed per finding. */
-const maxPlaces = 5;
+/** Number of a finding's locations that are listed at first, and added by each click. */
+const placesPerStep = 20;
 
 /** The security page: the score, findings with their fixes, and credentials that expire soon. */
 export function Page(): JSX.Element {
@@ -83,6 +84,7 @@ function byCheck(findings: readonly PostureFinding[]): (readonly PostureFinding[
 
 function Finding({ group }: { readonly group: readonly PostureFinding[] }): JSX.Element | null {
   const [first] = group;
+  const [places, more] = useFirstRows(group, placesPerStep);
   if (!first) return null;
   return (
     <li>
@@ -103,14 +105,15 @@ function Finding({ group }: { readonly group: readonly PostureFinding[] }): JSX.
         <p>{first.Why}</p>
         <p class="about">{strings.fix}</p>
         <ul class="plain-list">
-          {group.slice(0, maxPlaces).map(({ Where, Fix }) => (
-            <li key={Where}>
+          {places.map(({ Where, What, Fix }) => (
+            <li key={`${Where} ${What}`}>
               {group.length > 1 && <span class="muted">{Where}: </span>}
+              {What !== first.What && `${What}. `}
               <code class="long">{Fix}</code> <CopyButton text={Fix} />
             </li>
           ))}
         </ul>
-        {group.length > maxPlaces && <p class="muted">{strings.more(group.length - maxPlaces)}</p>}
+        {more}
       </details>
     </li>
   );

@@ -5,7 +5,7 @@ import { routes, type SentinelPolicy } from '@serai/api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { client, GuardedButton, ProblemNotice } from '../../app/index.ts';
-import { Notice, Select } from '../../design/index.ts';
+import { Field, Notice, Select } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { inNamespace } from '../../strings/design.ts';
 import { sentinelStrings as strings } from '../../strings/sentinel.ts';
@@ -25,8 +25,9 @@ interface Outcome {
  * its trace.
  */
 export function PolicyTest({ policy }: { readonly policy: SentinelPolicy }): JSX.Element {
+  const [search, setSearch] = useState<string>();
   const list = useLive(routes.overview.jobs, {
-    query: { sort: 'name' },
+    query: { sort: 'name', search: search ?? '' },
     options: { namespace: policy.Namespace || '*', perPage: maxOfferedJobs },
   });
   const jobs = new Map((list.value?.Jobs ?? []).map((job) => [inNamespace(job.ID, job.Namespace), job]));
@@ -53,6 +54,14 @@ export function PolicyTest({ policy }: { readonly policy: SentinelPolicy }): JSX
       <h2>{strings.test}</h2>
       <p class="muted">{strings.testHint}</p>
       {list.error !== undefined && <ProblemNotice error={list.error} retry={list.retry} />}
+      {(Boolean(list.nextToken) || search !== undefined) && (
+        <Field
+          label={strings.findJob}
+          hint={list.nextToken ? strings.moreJobs(maxOfferedJobs) : undefined}
+          value={search ?? ''}
+          onChange={setSearch}
+        />
+      )}
       <Select
         label={strings.job}
         value={chosen}

@@ -13,15 +13,16 @@ import {
   type PageProps,
   to,
   useClusterActions,
-  useDraft,
   useTitle,
 } from '../../app/index.ts';
 import { ConfirmDialog, Field, PageHeader, Select } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
-import { Loaded, useWriteGuard } from '../../objects/index.ts';
+import { useWriteGuard } from '../../objects/index.ts';
+import { conflictStrings } from '../../strings/design.ts';
 import { recordStrings } from '../../strings/records.ts';
 import { sentinelStrings as strings } from '../../strings/sentinel.ts';
 import { Editor } from '../../widgets/editor/index.ts';
+import { type Edit, Editing, labeledLines } from '../../widgets/records/index.ts';
 import { PolicyTest } from './policy-test.tsx';
 
 const permission = 'write on sentinel';
@@ -36,14 +37,36 @@ const levels = Object.entries(strings.levels).map(([value, text]) => ({ value, t
 export function Page({ params: { name } }: PageProps): JSX.Element {
   const result = useLive(routes.sentinel.get, name === undefined ? undefined : { params: { name } });
   useTitle(name ?? strings.create, strings.title);
-  if (name === undefined) return <PolicyForm stored={blank} />;
-  return <Loaded result={result}>{(policy) => <PolicyForm key={name} stored={policy} />}</Loaded>;
+  return (
+    <Editing
+      key={name}
+      name={`sentinel ${name ?? ''}`}
+      result={result}
+      blank={name === undefined ? blank : undefined}
+      describe={describe}
+      documentOf={({ Policy }) => Policy ?? ''}
+    >
+      {(edit) => <PolicyForm {...edit} />}
+    </Editing>
+  );
 }
 
-function PolicyForm({ stored }: { readonly stored: SentinelPolicy }): JSX.Element {
+const describe = ({ Description, EnforcementLevel, Namespace, Policy }: SentinelPolicy): string =>
+  labeledLines([
+    [recordStrings.description, Description],
+    [strings.level, EnforcementLevel],
+    [strings.appliesTo, Namespace || strings.everywhere],
+    [strings.source, Policy],
+  ]);
+
+function PolicyForm({
+  stored,
+  value: policy,
+  draft,
+  conflict,
+  disabledReason,
+}: Edit<SentinelPolicy>): JSX.Element {
   const isNew = stored === blank;
-  const draft = useDraft<SentinelPolicy>(`sentinel ${stored.Name}`, ({ Policy }) => Policy ?? '');
-  const policy = draft.value ?? stored;
   const name = policy.Name.trim();
   const edit = (changes: Partial<SentinelPolicy>): void => draft.set({ ...policy, ...changes });
   const namespaces = (useLive(routes.namespaces.list, {}).value ?? []).map(({ Name }) => Name);
@@ -60,9 +83,7 @@ function PolicyForm({ stored }: { readonly stored: SentinelPolicy }): JSX.Elemen
         await guard.confirm('sentinel', name, policy);
         const current = await findExisting(client().value(routes.sentinel.get, { params }));
         if ((current?.ModifyIndex ?? 0) !== policy.ModifyIndex)
-          throw new Error(
-            isNew ? recordStrings.exists(strings.noun, name) : recordStrings.conflict(strings.noun, name),
-          );
+          throw new Error(isNew ? recordStrings.exists(strings.noun, name) : conflictStrings.notSaved);
         await client().value(routes.sentinel.put, { params, body: { ...policy, Name: name } });
         draft.discard();
         if (isNew) navigate(to(`sentinel/policy/${encodeURIComponent(name)}`), { replace: true });
@@ -77,11 +98,11 @@ function PolicyForm({ stored }: { readonly stored: SentinelPolicy }): JSX.Elemen
         actions={
           <>
             <DiscardDraft draft={draft} />
-            {!isNew && <DeletePolicy policy={stored} />}
+            {!isNew && stored && <DeletePolicy policy={stored} />}
             <GuardedButton
               permission={permission}
               kind="main"
-              disabledReason={name === '' ? recordStrings.needsName : undefined}
+              disabledReason={name === '' ? recordStrings.needsName : disabledReason}
               onClick={() => void save()}
             >
               {recordStrings.save}
@@ -89,6 +110,7 @@ function PolicyForm({ stored }: { readonly stored: SentinelPolicy }): JSX.Elemen
           </>
         }
       />
+      {conflict}
       {guard.dialog}
       <div class="row">
         {isNew && (

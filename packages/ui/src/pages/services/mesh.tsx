@@ -34,7 +34,7 @@ const partsOf = (key: string): [namespace: string, name: string] => [
 const permissionFor = (namespace: string): string =>
   namespace === '*' ? 'management' : `submit-job on namespace ${JSON.stringify(namespace)}`;
 
-/** The page that shows which mesh services call each other, with buttons to allow denied connections. */
+/** The page that shows which mesh services call each other, with buttons to allow and deny connections. */
 export function Page({ query }: PageProps): JSX.Element {
   const namespace = query.get('namespace') ?? '';
   const result = useLive(routes.mesh.graph, { options: { namespace: namespace || '*' } }, { everyMs });
@@ -69,6 +69,8 @@ export function Page({ query }: PageProps): JSX.Element {
   );
 }
 
+const changeOf = ({ Allowed }: MeshEdge): 'allow' | 'deny' => (Allowed ? 'deny' : 'allow');
+
 /** Returns the actions of the intentions between two services as one string, to detect a change. */
 const actionsBetween = (all: readonly MeshIntention[] | null, source: string, destination: string): string =>
   (all ?? [])
@@ -76,15 +78,18 @@ const actionsBetween = (all: readonly MeshIntention[] | null, source: string, de
     .map(({ Action }) => Action)
     .join();
 
-function AllowDialog(props: { readonly edge: MeshEdge; readonly onClose: () => void }): JSX.Element {
+/** Denies an allowed connection, or allows a denied one, as `serai mesh deny` and `allow` do. */
+function IntentionDialog(props: { readonly edge: MeshEdge; readonly onClose: () => void }): JSX.Element {
   const { Source, Destination } = props.edge;
+  const Action = changeOf(props.edge);
+  const texts = strings.changes[Action];
   const [SourceNS, SourceName] = partsOf(Source);
   const [DestinationNS, DestinationName] = partsOf(Destination);
   const options = { namespace: DestinationNS };
   const { value, first } = useLive(routes.mesh.intentions, { options }, { everyMs });
   const revision = value === undefined ? undefined : actionsBetween(value, Source, Destination);
   const { change } = useClusterActions();
-  const allow = async (): Promise<unknown> => {
+  const save = async (): Promise<void> => {
     // An intention may have been saved since the last poll.
     const current = await client().value(routes.mesh.intentions, { options });
     if (actionsBetween(current, Source, Destination) !== revision) throw new Error(designStrings.outdated);
@@ -93,20 +98,21 @@ function AllowDialog(props: { readonly edge: MeshEdge; readonly onClose: () => v
       SourceName,
       DestinationNS,
       DestinationName,
-      Action: 'allow',
+      Action,
     });
-    return await client().value(routes.mesh.putIntention, { body, options });
+    await client().value(routes.mesh.putIntention, { body, options });
   };
   return (
     <ConfirmDialog
-      title={strings.allowTitle(Source, Destination)}
-      action={strings.allow}
+      danger={Action === 'deny'}
+      title={texts.title(Source, Destination)}
+      action={texts.action}
       loading={first}
       revision={revision}
-      run={() => change(allow, strings.nowAllowed(Source, Destination))}
+      run={() => change(save, texts.done(Source, Destination))}
       onClose={props.onClose}
     >
-      <p>{strings.allowHint}</p>
+      <p>{texts.hint}</p>
     </ConfirmDialog>
   );
 }
@@ -151,24 +157,23 @@ function Connections({ edges }: { readonly edges: readonly MeshEdge[] }): JSX.El
             wide: true,
           },
           {
-            key: 'allow',
+            key: 'change',
             title: '',
             end: true,
             cell: (edge) =>
-              !edge.Allowed &&
               edge.Source !== '' && (
                 <GuardedButton
                   permission={permissionFor(partsOf(edge.Destination)[0])}
                   small
                   onClick={() => setChosen(edge)}
                 >
-                  {strings.allow}
+                  {strings.changes[changeOf(edge)].action}
                 </GuardedButton>
               ),
           },
         ]}
       />
-      {chosen && <AllowDialog edge={chosen} onClose={() => setChosen(undefined)} />}
+      {chosen && <IntentionDialog edge={chosen} onClose={() => setChosen(undefined)} />}
     </Section>
   );
 }

@@ -21,10 +21,11 @@ export function Actions({
 }: SourceProps & { readonly hasTarget: boolean }): JSX.Element | null {
   if (source.Kind === 'state') return null;
   return (
-    <>
-      {hasTarget && source.NodeID !== '' && source.Mode !== 'off' && <Start route="run" source={source} />}{' '}
-      <Restore source={source} /> <Dismiss source={source} />
-    </>
+    <div class="actions cell-actions">
+      {hasTarget && source.NodeID !== '' && source.Mode !== 'off' && <Start route="run" source={source} />}
+      <Restore source={source} />
+      <Dismiss source={source} />
+    </div>
   );
 }
 
@@ -53,11 +54,27 @@ export function Start({
   );
 }
 
-function Restore({
+function Restore({ source }: SourceProps): JSX.Element | null {
+  const [isOpen, setOpen] = useState(false);
+  if (!source.Backups?.length && !source.Copies?.some(({ Pending }) => !Pending)) return null;
+  return (
+    <>
+      <GuardedButton
+        permission={`host-volume-delete on namespace ${JSON.stringify(source.Namespace)}`}
+        small
+        onClick={() => setOpen(true)}
+      >
+        {strings.restore}
+      </GuardedButton>
+      {isOpen && <RestoreDialog source={source} onClose={() => setOpen(false)} />}
+    </>
+  );
+}
+
+function RestoreDialog({
   source: { ID: VolumeID, Name, Namespace: namespace, Backups, Copies, CutOff, Replicated },
-}: SourceProps): JSX.Element | null {
-  // The choice is fixed when the dialog opens, so that a backup that arrives meanwhile does not replace it.
-  const [Backup, setBackup] = useState<string>();
+  onClose,
+}: SourceProps & { readonly onClose: () => void }): JSX.Element {
   const [node, setNode] = useState('');
   const [As, setAs] = useState('');
   const { change } = useClusterActions();
@@ -70,47 +87,37 @@ function Restore({
     ),
   ];
   const full = inNamespace(Name, namespace);
-  if (options.length === 0) return null;
+  // The choice is fixed when the dialog opens, so that a backup that arrives meanwhile does not replace it.
+  const [Backup, setBackup] = useState(options[0]?.value ?? '');
   return (
-    <>
-      <GuardedButton
-        permission={`host-volume-delete on namespace ${JSON.stringify(namespace)}`}
-        small
-        onClick={() => setBackup(options[0]?.value)}
-      >
-        {strings.restore}
-      </GuardedButton>
-      {Backup !== undefined && (
-        <ConfirmDialog
-          danger
-          title={strings.restoreTitle(full)}
-          action={strings.restore}
-          run={() => {
-            const request = { body: { VolumeID, Backup, Node: node.trim() }, options: { namespace } };
-            const clone = { ...request, body: { ...request.body, As: As.trim() } };
-            return change(
-              () =>
-                As === ''
-                  ? client().value(routes.backup.restore, request)
-                  : client().value(routes.backup.clone, clone),
-              strings.restoring(full),
-            );
-          }}
-          onClose={() => setBackup(undefined)}
-        >
-          <p>{As === '' ? strings.restoreHint : strings.cloneHint}</p>
-          {Replicated && As === '' && <p>{strings.replicatedHint}</p>}
-          {CutOff && As === '' && (
-            <Notice tone="warn" title={strings.cutOff}>
-              {strings.cutOffHint}
-            </Notice>
-          )}
-          <Select label={strings.restoreFrom} value={Backup} options={options} onChange={setBackup} />
-          <Field label={strings.node} hint={strings.nodeHint} value={node} onChange={setNode} />
-          <Field label={strings.restoreAs} hint={strings.restoreAsHint} value={As} onChange={setAs} />
-        </ConfirmDialog>
+    <ConfirmDialog
+      danger
+      title={strings.restoreTitle(full)}
+      action={strings.restore}
+      run={() => {
+        const request = { body: { VolumeID, Backup, Node: node.trim() }, options: { namespace } };
+        const clone = { ...request, body: { ...request.body, As: As.trim() } };
+        return change(
+          () =>
+            As === ''
+              ? client().value(routes.backup.restore, request)
+              : client().value(routes.backup.clone, clone),
+          strings.restoring(full),
+        );
+      }}
+      onClose={onClose}
+    >
+      <p>{As === '' ? strings.restoreHint : strings.cloneHint}</p>
+      {Replicated && As === '' && <p>{strings.replicatedHint}</p>}
+      {CutOff && As === '' && (
+        <Notice tone="warn" title={strings.cutOff}>
+          {strings.cutOffHint}
+        </Notice>
       )}
-    </>
+      <Select label={strings.restoreFrom} value={Backup} options={options} onChange={setBackup} />
+      <Field label={strings.node} hint={strings.nodeHint} value={node} onChange={setNode} />
+      <Field label={strings.restoreAs} hint={strings.restoreAsHint} value={As} onChange={setAs} />
+    </ConfirmDialog>
   );
 }
 

@@ -3,6 +3,7 @@
 
 import { type BackupOperation, type BackupOverview, type BackupSource, routes } from '@serai/api';
 import type { JSX } from 'preact';
+import { to } from '../../app/index.ts';
 import {
   Badge,
   type Column,
@@ -89,7 +90,7 @@ function Overview({ overview }: { readonly overview: BackupOverview }): JSX.Elem
           empty={<p class="muted">{strings.noSources}</p>}
         />
       </Section>
-      <Section title={strings.operations}>
+      <Section title={strings.operations} actions={<a href={to('operations')}>{strings.allOperations}</a>}>
         <Table
           label={strings.operations}
           columns={operationColumns}
@@ -103,11 +104,23 @@ function Overview({ overview }: { readonly overview: BackupOverview }): JSX.Elem
 }
 
 const sourceColumns: readonly Column<BackupSource>[] = [
-  { key: 'name', title: strings.name, cell: ({ Name }) => <strong>{Name}</strong> },
+  {
+    key: 'name',
+    title: strings.name,
+    cell: ({ Name, Backups }) => (
+      <>
+        <strong class="long">{Name}</strong>
+        <small class="muted if-narrow">
+          <Time at={parseTimestamp(Backups?.[0]?.Time)} />
+        </small>
+      </>
+    ),
+  },
   { key: 'status', title: strings.status, cell: (source) => <Status source={source} /> },
   {
     key: 'last',
     title: strings.last,
+    wide: true,
     cell: ({ Backups }) => <Time at={parseTimestamp(Backups?.[0]?.Time)} />,
   },
   {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The page of a host or CSI volume.
 
-import { type HostVolume, routes, type VolumeAccess } from '@serai/api';
+import { csiVolumeLoss, type HostVolumeUsage, hostVolumeLoss, routes, type VolumeAccess } from '@serai/api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import {
@@ -19,6 +19,7 @@ import {
   ConfirmDialog,
   DescriptionList,
   formatBytes,
+  Notice,
   nanosecondsToMs,
   PageHeader,
   Section,
@@ -47,7 +48,7 @@ export function Page({ params }: PageProps): JSX.Element {
 
 function Host({ target }: { readonly target: Target }): JSX.Element {
   return (
-    <Loaded result={useLive(routes.volumes.getHost, target, { everyMs })}>
+    <Loaded result={useLive(routes.volumes.getHost, { ...target, query: { usage: true } }, { everyMs })}>
       {(volume) => (
         <>
           <PageHeader
@@ -65,6 +66,8 @@ function Host({ target }: { readonly target: Target }): JSX.Element {
                 capability="host-volume-delete"
                 name={volume.Name}
                 namespace={volume.Namespace}
+                effects={hostVolumeLoss(volume)}
+                users={volume.Usage?.Allocations}
                 run={() => client().value(routes.volumes.deleteHost, target)}
               />
             }
@@ -81,41 +84,24 @@ function Host({ target }: { readonly target: Target }): JSX.Element {
               [strings.created, <Time at={nanosecondsToMs(volume.CreateTime)} />],
             ]}
           />
-          <HostUsers volume={volume} />
+          {volume.Usage && <HostUsers usage={volume.Usage} />}
         </>
       )}
     </Loaded>
   );
 }
 
-function HostUsers({ volume }: { readonly volume: HostVolume }): JSX.Element {
+function HostUsers({ usage }: { readonly usage: HostVolumeUsage }): JSX.Element {
   return (
     <Section title={strings.claims}>
-      <Loaded result={useLive(routes.nodes.allocations, { params: { id: volume.NodeID } })}>
-        {(allocs) => {
-          const users = (allocs ?? []).filter(({ Namespace, ClientStatus, Job, TaskGroup, Name }) => {
-            const requests = Object.values(
-              Job?.TaskGroups?.find((group) => group.Name === TaskGroup)?.Volumes ?? {},
-            );
-            const index = Name.slice(Name.lastIndexOf('['));
-            const uses = requests.some(
-              (request) =>
-                request?.Type === 'host' && request.Source + (request.PerAlloc ? index : '') === volume.Name,
-            );
-            return uses && Namespace === volume.Namespace && ['pending', 'running'].includes(ClientStatus);
-          });
-          if (users.length === 0) return <p class="muted">{strings.unused}</p>;
-          return (
-            <ul>
-              {users.map(({ ID, Name }) => (
-                <li key={ID}>
-                  <a href={linkTo.allocation(ID)}>{Name}</a>
-                </li>
-              ))}
-            </ul>
-          );
-        }}
-      </Loaded>
+      {!usage.Allocations?.length && <p class="muted">{strings.unused}</p>}
+      <ul>
+        {usage.Allocations?.map(({ ID, Name }) => (
+          <li key={ID}>
+            <a href={linkTo.allocation(ID)}>{Name || shortId(ID)}</a>
+          </li>
+        ))}
+      </ul>
     </Section>
   );
 }
@@ -144,9 +130,15 @@ function Csi({ target }: { readonly target: Target }): JSX.Element {
                 <Remove
                   {...shared}
                   action="deregister"
+                  effects={[strings.deregisterHint]}
                   run={() => client().value(routes.csi.deregister, target)}
                 />
-                <Remove {...shared} action="delete" run={() => client().value(routes.csi.delete, target)} />
+                <Remove
+                  {...shared}
+                  action="delete"
+                  effects={csiVolumeLoss(volume.ID, volume.Namespace)}
+                  run={() => client().value(routes.csi.delete, target)}
+                />
               </>
             }
           />
@@ -187,14 +179,20 @@ interface RemoveProps {
   readonly capability: string;
   readonly name: string;
   readonly namespace: string;
+  readonly effects: readonly string[];
+  /** The allocations that prevent the removal. */
+  readonly users?: HostVolumeUsage['Allocations'] | undefined;
   readonly run: () => Promise<unknown>;
 }
 
-function Remove({ action, capability, name, namespace, run }: RemoveProps): JSX.Element {
+function Remove({ action, capability, name, namespace, effects, users, run }: RemoveProps): JSX.Element {
   const [open, setOpen] = useState(false);
   const { change } = useClusterActions();
   const isDelete = action === 'delete';
   const full = inNamespace(name, namespace);
+  const inUse = users?.length
+    ? strings.inUse(users.map(({ ID, Name }) => Name || shortId(ID)).join(', '))
+    : undefined;
   return (
     <>
       <GuardedButton
@@ -209,14 +207,22 @@ function Remove({ action, capability, name, namespace, run }: RemoveProps): JSX.
           danger
           title={strings[`${action}Title`](full)}
           action={strings[action]}
-          typed={isDelete ? { text: name, label: strings.confirm(name) } : undefined}
+          disabledReason={inUse}
+          typed={isDelete && !inUse ? { text: name, label: strings.confirm(name) } : undefined}
           run={async () => {
             await change(run, isDelete ? strings.deleted(full) : strings.deregistered(full));
             navigate(to('storage'));
           }}
           onClose={() => setOpen(false)}
         >
-          <p>{strings[`${action}Hint`]}</p>
+          {inUse && (
+            <Notice tone="warn" title={inUse}>
+              {strings.inUseHint}
+            </Notice>
+          )}
+          {effects.map((line) => (
+            <p key={line}>{line}</p>
+          ))}
         </ConfirmDialog>
       )}
     </>

@@ -6,7 +6,7 @@ import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { client, DiscardDraft, type Draft, NamespaceSelect, useClusterActions } from '../../app/index.ts';
 import { Button, Field, Notice, ValueField } from '../../design/index.ts';
-import { inNamespace } from '../../strings/design.ts';
+import { conflictStrings, inNamespace } from '../../strings/design.ts';
 import { variableStrings as strings } from '../../strings/security.ts';
 
 type Pair = readonly [key: string, value: string];
@@ -16,13 +16,16 @@ export interface VariableForm {
   readonly path: string;
   readonly namespace: string;
   /** The modify index that the edit started from, or 0 for a new variable. */
-  readonly index: number;
+  readonly ModifyIndex: number;
   readonly pairs: readonly Pair[];
 }
 
 interface EditProps {
   readonly form: VariableForm;
   readonly draft: Draft<VariableForm>;
+  /** Whether the path and namespace are chosen in the form. */
+  readonly isNew?: boolean;
+  readonly disabledReason?: string | undefined;
   readonly onSaved: (variable: VariableResponse) => void;
 }
 
@@ -36,8 +39,8 @@ function problemOf({ path, pairs }: VariableForm): string | undefined {
 }
 
 /** Form to create or edit a variable. It saves with check-and-set, so concurrent changes aren't overwritten. */
-export function EditVariable({ form, draft, onSaved }: EditProps): JSX.Element {
-  const { namespace, pairs, index } = form;
+export function EditVariable({ form, draft, isNew, disabledReason, onSaved }: EditProps): JSX.Element {
+  const { namespace, pairs, ModifyIndex: index } = form;
   const path = form.path.trim();
   const [failure, setFailure] = useState('');
   const [busy, setBusy] = useState(false);
@@ -55,7 +58,7 @@ export function EditVariable({ form, draft, onSaved }: EditProps): JSX.Element {
       onSaved(saved);
     } catch (error) {
       const { cause, message } = error as Error;
-      const conflict = index === 0 ? strings.exists(name) : strings.conflict;
+      const conflict = isNew ? strings.exists(name) : conflictStrings.notSaved;
       setFailure(cause instanceof ApiError && cause.status === 409 ? conflict : message);
     } finally {
       setBusy(false);
@@ -69,7 +72,7 @@ export function EditVariable({ form, draft, onSaved }: EditProps): JSX.Element {
         void save();
       }}
     >
-      {index === 0 && (
+      {isNew && (
         <div class="row">
           <Field
             label={strings.path}
@@ -87,7 +90,7 @@ export function EditVariable({ form, draft, onSaved }: EditProps): JSX.Element {
         <Button repeatable icon="plus" onClick={() => draft.set({ ...form, pairs: [...pairs, ['', '']] })}>
           {strings.add}
         </Button>
-        <Button type="submit" kind="main" busy={busy} disabledReason={problemOf(form)}>
+        <Button type="submit" kind="main" busy={busy} disabledReason={disabledReason ?? problemOf(form)}>
           {strings.save}
         </Button>
         <DiscardDraft draft={draft} />

@@ -3,7 +3,7 @@
 
 import { ApiError, routes, type VariableResponse } from '@serai/api';
 import type { JSX } from 'preact';
-import { useState } from 'preact/hooks';
+import { useEffect, useState } from 'preact/hooks';
 import {
   client,
   encodePathSegment,
@@ -16,9 +16,19 @@ import {
   usePermissions,
   useTitle,
 } from '../../app/index.ts';
-import { Button, ConfirmDialog, CopyButton, EmptyState, PageHeader, Table } from '../../design/index.ts';
-import { inNamespace } from '../../strings/design.ts';
+import {
+  Button,
+  ConfirmDialog,
+  CopyButton,
+  EmptyState,
+  Loading,
+  PageHeader,
+  Table,
+} from '../../design/index.ts';
+import { useLive } from '../../live/index.ts';
+import { designStrings, inNamespace } from '../../strings/design.ts';
 import { variableStrings as strings } from '../../strings/security.ts';
+import { conflictOf } from '../../widgets/records/index.ts';
 import { EditVariable, type VariableForm } from './edit-variable.tsx';
 
 interface VariableId {
@@ -41,8 +51,9 @@ function NewVariable(): JSX.Element {
     <>
       <PageHeader title={strings.create} crumbs={[{ text: strings.title, href: to('variables') }]} />
       <EditVariable
-        form={draft.value ?? { path: '', namespace, index: 0, pairs: [['', '']] }}
+        form={draft.value ?? { path: '', namespace, ModifyIndex: 0, pairs: [['', '']] }}
         draft={draft}
+        isNew
         onSaved={({ Path, Namespace }) =>
           navigate(to(`variables/var/${encodePathSegment(Path)}@${Namespace}`), { replace: true })
         }
@@ -51,26 +62,58 @@ function NewVariable(): JSX.Element {
   );
 }
 
+const formOf = ({ Path, Namespace, ModifyIndex, Items }: VariableResponse): VariableForm => ({
+  path: Path,
+  namespace: Namespace,
+  ModifyIndex,
+  pairs: [...Object.entries(Items ?? {}), ['', '']],
+});
+
+const describe = ({ pairs }: VariableForm): string =>
+  pairs.flatMap(([key, value]) => (key === '' ? [] : [`${key} = ${value}`])).join('\n');
+
+/** Follows a variable in the list, which has no values, and says why the token may not read, write or delete it. */
+function useVariable({ path, namespace }: VariableId) {
+  const object = `variable ${JSON.stringify(path)} of namespace ${JSON.stringify(namespace)}`;
+  const actions = ['list', 'variable.get', 'variable.put', 'variable.delete'].map(
+    (verb) => `${verb} on ${object}`,
+  );
+  const [noList, noRead, noWrite, noDelete] = actions.map(usePermissions(actions).deniedReason);
+  // The list is sorted, so the path comes before those that it is a prefix of.
+  const list = useLive(routes.variables.list, { options: { namespace, prefix: path, perPage: 1 } });
+  const index = list.value?.find(({ Path }) => Path === path)?.ModifyIndex;
+  const isMissing = list.value !== undefined && index === undefined && noList === undefined;
+  return { index, isMissing, isLoading: list.first, noRead, noWrite, noDelete };
+}
+
 function Variable({ id }: { readonly id: VariableId }): JSX.Element {
   const { path, namespace } = id;
-  const [shown, setShown] = useState<VariableResponse | undefined>();
-  const [mode, setMode] = useState<'look' | 'delete'>('look');
+  const { index, isMissing, isLoading, noRead, noWrite, noDelete } = useVariable(id);
+  const [known, setKnown] = useState<VariableResponse>();
+  const [isDeleting, setDeleting] = useState(false);
   const draft = useDraft<VariableForm>(`variable ${namespace} ${path}`);
   const { act } = useClusterActions();
-  const object = `variable ${JSON.stringify(path)} of namespace ${JSON.stringify(namespace)}`;
-  const actions = [`variable.put on ${object}`, `variable.delete on ${object}`];
-  const permissions = usePermissions(actions);
+  const shown = isMissing || (index ?? 0) > (known?.ModifyIndex ?? 0) ? undefined : known;
   const read = (next: 'look' | 'edit'): Promise<void> =>
     act(async () => {
       const found = await client().value(routes.variables.get, { params: { path }, options: { namespace } });
-      setShown(found);
-      if (next === 'edit' && !draft.value)
-        draft.set({
-          ...id,
-          index: found.ModifyIndex,
-          pairs: [...Object.entries(found.Items ?? {}), ['', '']],
-        });
+      setKnown(found);
+      if (next === 'edit' && !draft.value) draft.set(formOf(found));
     }, '');
+  // A conflict needs the other person's values.
+  useEffect(() => {
+    if (draft.value && (index ?? 0) > draft.value.ModifyIndex) void read('look');
+  }, [index]);
+  const stored = isMissing ? undefined : shown ? formOf(shown) : draft.value;
+  const { conflict, disabledReason } = conflictOf(draft, stored, describe);
+  if (isLoading) return <Loading lines={6} />;
+  if (isMissing && !draft.value)
+    return (
+      <EmptyState
+        title={strings.notFound(inNamespace(path, namespace))}
+        actions={<a href={to('variables')}>{strings.title}</a>}
+      />
+    );
   return (
     <>
       <PageHeader
@@ -82,39 +125,41 @@ function Variable({ id }: { readonly id: VariableId }): JSX.Element {
         }
         crumbs={[{ text: strings.title, href: to('variables') }]}
         actions={
-          <>
-            <Button onClick={() => (shown ? setShown(undefined) : void read('look'))}>
-              {shown ? strings.hide : strings.show}
-            </Button>
-            <Button
-              icon="edit"
-              disabledReason={permissions.deniedReason(actions[0] ?? '')}
-              onClick={() => void read('edit')}
-            >
-              {strings.edit}
-            </Button>
-            <Button
-              kind="danger"
-              disabledReason={permissions.deniedReason(actions[1] ?? '')}
-              onClick={() => setMode('delete')}
-            >
-              {strings.delete}
-            </Button>
-          </>
+          !isMissing && (
+            <>
+              <Button
+                disabledReason={noRead}
+                onClick={() => (shown ? setKnown(undefined) : void read('look'))}
+              >
+                {shown ? strings.hide : strings.show}
+              </Button>
+              <Button icon="edit" disabledReason={noWrite ?? noRead} onClick={() => void read('edit')}>
+                {strings.edit}
+              </Button>
+              <Button kind="danger" disabledReason={noDelete} onClick={() => setDeleting(true)}>
+                {strings.delete}
+              </Button>
+            </>
+          )
         }
       >
         {strings.readBy} {readersOf(path)}, {strings.readers.indirect}
       </PageHeader>
+      {conflict}
       {draft.value ? (
-        <EditVariable form={draft.value} draft={draft} onSaved={setShown} />
+        <EditVariable
+          key={draft.value.ModifyIndex}
+          form={draft.value}
+          draft={draft}
+          disabledReason={disabledReason}
+          onSaved={setKnown}
+        />
       ) : shown ? (
         <Items items={shown.Items ?? {}} />
       ) : (
-        <EmptyState title={strings.hidden} />
+        <EmptyState title={known ? strings.changed : strings.hidden} />
       )}
-      {mode === 'delete' && (
-        <Delete id={id} shownIndex={shown?.ModifyIndex} onClose={() => setMode('look')} />
-      )}
+      {isDeleting && <Delete id={id} index={index} onClose={() => setDeleting(false)} />}
     </>
   );
 }
@@ -147,12 +192,12 @@ function Items({ items }: { readonly items: Readonly<Record<string, string>> }):
 
 function Delete({
   id,
-  shownIndex,
+  index,
   onClose,
 }: {
   readonly id: VariableId;
-  /** The modify index of the values on the page, if they are shown. A variable that has changed since is not deleted. */
-  readonly shownIndex: number | undefined;
+  /** The variable's modify index, if the token may list it. A variable that has changed since is not deleted. */
+  readonly index: number | undefined;
   readonly onClose: () => void;
 }): JSX.Element {
   const { path, namespace } = id;
@@ -162,11 +207,11 @@ function Delete({
       client()
         .value(routes.variables.delete, {
           params: { path },
-          query: shownIndex === undefined ? {} : { cas: shownIndex },
+          query: index === undefined ? {} : { cas: index },
           options: { namespace },
         })
         .catch((cause: unknown) => {
-          throw cause instanceof ApiError && cause.status === 409 ? new Error(strings.deleteConflict) : cause;
+          throw cause instanceof ApiError && cause.status === 409 ? new Error(designStrings.outdated) : cause;
         });
     await change(remove, strings.deleted(path));
     navigate(to('variables'));
@@ -176,6 +221,7 @@ function Delete({
       title={strings.deleteTitle(inNamespace(path, namespace))}
       action={strings.delete}
       danger
+      revision={index}
       run={run}
       onClose={onClose}
     >

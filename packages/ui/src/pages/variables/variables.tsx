@@ -5,6 +5,8 @@ import { routes } from '@serai/api';
 import type { JSX } from 'preact';
 import {
   encodePathSegment,
+  GuardedButton,
+  navigate,
   type PageProps,
   ProblemNotice,
   setQuery,
@@ -14,7 +16,6 @@ import {
 } from '../../app/index.ts';
 import {
   EmptyState,
-  LinkButton,
   Loading,
   nanosecondsToMs,
   PageHeader,
@@ -36,11 +37,9 @@ export function Page({ query }: PageProps): JSX.Element {
   const prefix = query.get('prefix') ?? '';
   const namespace = query.get('namespace') ?? '';
   const after = query.get('after') ?? '';
-  const { value, error, retry, nextToken } = useLive(
-    routes.variables.list,
-    { options: { namespace: namespace || '*', prefix, perPage: rowsPerPage, nextToken: after } },
-    { everyMs: 10_000 },
-  );
+  const { value, error, retry, nextToken } = useLive(routes.variables.list, {
+    options: { namespace: namespace || '*', prefix, perPage: rowsPerPage, nextToken: after },
+  });
   const denied = usePermissions([listAny]).deniedReason(listAny);
   const none =
     denied === undefined ? (
@@ -53,9 +52,14 @@ export function Page({ query }: PageProps): JSX.Element {
       <PageHeader
         title={strings.title}
         actions={
-          <LinkButton kind="main" icon="plus" href={to('variables/new')}>
+          <GuardedButton
+            permission="write on any variable of any namespace"
+            kind="main"
+            icon="plus"
+            onClick={() => navigate(to('variables/new'))}
+          >
             {strings.create}
-          </LinkButton>
+          </GuardedButton>
         }
       />
       <div class="filters">

@@ -18,6 +18,7 @@ import type { LiveResult } from '../../live/index.ts';
 import { ConfirmDeletion, Loaded, useWriteGuard } from '../../objects/index.ts';
 import { conflictStrings } from '../../strings/design.ts';
 import { recordStrings as strings } from '../../strings/records.ts';
+import { labeledLines } from './editing.tsx';
 import type { RecordField, RecordKind } from './record-kind.ts';
 
 type Stored = { readonly ModifyIndex: number };
@@ -158,7 +159,7 @@ function EditRecord<T extends Stored>({
         if (isNew && found) throw new Error(strings.exists(noun, id));
         if (!isNew && found?.ModifyIndex !== form.base.ModifyIndex) {
           setStored(found);
-          throw new Error(strings.notSaved);
+          throw new Error(conflictStrings.notSaved);
         }
         await kind.save(next);
       },
@@ -246,7 +247,7 @@ const rebase = <T extends Stored>(
 });
 
 const describe = <T extends Stored>({ fields }: RecordKind<T>, { texts }: Form<T>): string =>
-  fields.flatMap(({ label }, at) => (texts[at] ? [`${label}: ${texts[at]}`] : [])).join('\n');
+  labeledLines(fields.map(({ label }, at) => [label, texts[at]]));
 
 /** Applies the fields that were changed, so that everything else in the object stays as it is. */
 function applyForm<T extends Stored>({ fields }: RecordKind<T>, { base, texts }: Form<T>): T {

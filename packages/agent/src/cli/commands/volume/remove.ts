@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
 // The `volume` commands that delete, deregister and detach a volume.
 
-import { routes } from '@serai/api';
+import { csiVolumeLoss, hostVolumeLoss, routes } from '@serai/api';
 import { defineCommand } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { nodePrefixOf } from '../../connection/find.ts';
 import { attempting } from '../../failure.ts';
 import { confirmNamedLoss, guardFlags } from '../../guard.ts';
-import { shortId } from '../../output/format.ts';
 import { csiSecretFlag, csiSecretHeaders, findCsiVolume, requireCsiVolume } from './csi.ts';
 import { findHostVolume, ignoreCsiDenial, volumeType } from './find.ts';
 
@@ -41,11 +40,7 @@ Deletes a volume and its data. The directory of a registered host volume is pres
       type === 'host' ? undefined : await findCsiVolume(client, arg).catch(ignoreCsiDenial(type));
     if (volume && (type === 'csi' || volume.ID === arg)) {
       const { ID, Namespace } = volume;
-      await confirmNamedLoss(
-        context,
-        [`This permanently deletes CSI volume ${ID} in namespace ${Namespace} with its data.`],
-        flags.bool('yes'),
-      );
+      await confirmNamedLoss(context, csiVolumeLoss(ID, Namespace), flags.bool('yes'));
       const input = {
         params: { id: ID },
         options: { namespace: Namespace },
@@ -57,21 +52,12 @@ Deletes a volume and its data. The directory of a registered host volume is pres
     }
     if (type === 'csi') throw new Error(`No CSI volume with the id ${JSON.stringify(arg)}`);
 
-    const { ID, Namespace, Name, NodeID, PluginID } = await findHostVolume(client, arg);
-    const unlessForced = flags.bool('force')
-      ? ', but stays on the disk if the node is down or fails to delete it'
-      : '';
-    const data = PluginID === '' ? 'Its directory remains' : `Its data is permanently deleted${unlessForced}`;
-    await confirmNamedLoss(
-      context,
-      [`This deletes volume ${Name} in namespace ${Namespace} on node ${shortId(NodeID)}. ${data}.`],
-      flags.bool('yes'),
-    );
-    const input = {
-      params: { id: ID },
-      query: { force: flags.bool('force') },
-      options: { namespace: Namespace },
-    };
+    const { ID, Namespace } = await findHostVolume(client, arg);
+    const target = { params: { id: ID }, options: { namespace: Namespace } };
+    const force = flags.bool('force');
+    const details = await client.value(routes.volumes.getHost, { ...target, query: { usage: true } });
+    await confirmNamedLoss(context, hostVolumeLoss(details, force), flags.bool('yes'));
+    const input = { ...target, query: { force } };
     await attempting('Error deleting volume', client.value(routes.volumes.deleteHost, input));
     context.ui.output(`Successfully deleted volume ${JSON.stringify(ID)}!`);
     return 0;

@@ -16,7 +16,7 @@ export function Policies(): JSX.Element {
     <>
       {manages && (
         <div class="row">
-          <LinkButton kind="main" icon="plus" href={to('access-control/policies/new')}>
+          <LinkButton kind="main" icon="plus" href={to('access-control/new-policy')}>
             {strings.newPolicy}
           </LinkButton>
         </div>

@@ -10,42 +10,59 @@ import {
   findExisting,
   navigate,
   type PageProps,
-  ProblemNotice,
   to,
   useClusterActions,
-  useDraft,
   usePermissions,
   useTitle,
 } from '../../../app/index.ts';
-import { Button, CopyButton, Dialog, Field, Loading, Notice, PageHeader } from '../../../design/index.ts';
+import { Button, Field, Notice, PageHeader } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
 import { ConfirmDeletion, useWriteGuard } from '../../../objects/index.ts';
+import { conflictStrings } from '../../../strings/design.ts';
 import { accessStrings, policyStrings as strings } from '../../../strings/security.ts';
 import { Editor } from '../../../widgets/editor/index.ts';
+import { type Edit, Editing, labeledLines } from '../../../widgets/records/index.ts';
+import { SecretDialog } from '../tokens/secret-dialog.tsx';
 import { Explanation, policyDiagnostics, usePolicyCheck } from './explanation.tsx';
 
 /** The page to create or edit an ACL policy. It shows what the rules allow before they are saved. */
 export function Page({ params }: PageProps): JSX.Element {
-  const name = params['name'] ?? 'new';
-  const isNew = name === 'new';
-  const { value, error, retry } = useLive(routes.aclPolicies.get, isNew ? undefined : { params: { name } });
-  useTitle(isNew ? accessStrings.newPolicy : name, accessStrings.title);
-  if (!isNew && value === undefined)
-    return error === undefined ? <Loading lines={8} /> : <ProblemNotice error={error} retry={retry} whole />;
-  const policy = value ?? make(ACLPolicy, { Rules: strings.example });
-  return <Policy key={name} policy={policy} isNew={isNew} />;
+  const name = params['name'];
+  const result = useLive(routes.aclPolicies.get, name === undefined ? undefined : { params: { name } });
+  useTitle(name ?? accessStrings.newPolicy, accessStrings.title);
+  return (
+    <Editing
+      key={name}
+      name={`policy ${name ?? ''}`}
+      result={result}
+      blank={name === undefined ? make(ACLPolicy, { Rules: strings.example }) : undefined}
+      describe={describe}
+      documentOf={({ Rules }) => Rules}
+    >
+      {(edit) => <Policy edit={edit} isNew={name === undefined} />}
+    </Editing>
+  );
 }
 
-function Policy({ policy, isNew }: { readonly policy: ACLPolicy; readonly isNew: boolean }): JSX.Element {
-  const draft = useDraft<ACLPolicy>(`policy ${policy.Name}`, ({ Rules }) => Rules);
-  const edited = draft.value ?? policy;
+const describe = ({ Description, JobACL, Rules }: ACLPolicy): string =>
+  labeledLines([
+    [accessStrings.description, Description],
+    [strings.workload, JobACL?.Namespace && strings.attached(JobACL)],
+    [strings.rules, Rules],
+  ]);
+
+function Policy({ edit, isNew }: { readonly edit: Edit<ACLPolicy>; readonly isNew: boolean }): JSX.Element {
+  const { draft, stored: policy, value: edited } = edit;
   const { Name: name, Description: description, Rules: rules } = edited;
   const [action, setAction] = useState('');
   const check = usePolicyCheck(rules, action);
   const disabledReason = usePermissions(['management']).deniedReason('management');
   const { act } = useClusterActions();
   const guard = useWriteGuard();
-  const problem = name.trim() === '' ? strings.noName : check?.Problem || undefined;
+  const problem =
+    disabledReason ??
+    edit.disabledReason ??
+    (name.trim() === '' ? strings.noName : check?.Problem || undefined);
   const save = (): Promise<void> =>
     act(async () => {
       const body = { ...edited, Name: name.trim() };
@@ -53,7 +70,7 @@ function Policy({ policy, isNew }: { readonly policy: ACLPolicy; readonly isNew:
       await guard.confirm('policy', body.Name, body);
       const stored = await findExisting(client().value(routes.aclPolicies.get, { params }));
       if ((stored?.ModifyIndex ?? 0) !== edited.ModifyIndex)
-        throw new Error(isNew ? strings.exists(body.Name) : strings.conflict(body.Name));
+        throw new Error(isNew ? strings.exists(body.Name) : conflictStrings.notSaved);
       await client().value(routes.aclPolicies.put, { params, body });
       draft.discard();
       if (isNew) navigate(to(`access-control/policies/${encodeURIComponent(body.Name)}`), { replace: true });
@@ -61,19 +78,20 @@ function Policy({ policy, isNew }: { readonly policy: ACLPolicy; readonly isNew:
   return (
     <>
       <PageHeader
-        title={isNew ? accessStrings.newPolicy : policy.Name}
+        title={isNew ? accessStrings.newPolicy : name}
         crumbs={[{ text: accessStrings.views.policies, href: to('access-control/policies') }]}
         actions={
           <>
             <DiscardDraft draft={draft} />
-            {!isNew && <PolicyActions policy={policy} disabledReason={disabledReason} />}
-            <Button kind="main" disabledReason={disabledReason ?? problem} onClick={() => void save()}>
+            {!isNew && policy && <PolicyActions policy={policy} disabledReason={disabledReason} />}
+            <Button kind="main" disabledReason={problem} onClick={() => void save()}>
               {accessStrings.save}
             </Button>
           </>
         }
       />
-      <Workload scope={policy.JobACL} />
+      {edit.conflict}
+      <Workload scope={edited.JobACL} />
       {guard.dialog}
       <div class="row">
         {isNew && (
@@ -97,7 +115,7 @@ function Policy({ policy, isNew }: { readonly policy: ACLPolicy; readonly isNew:
           onChange={disabledReason === undefined ? (Rules) => draft.set({ ...edited, Rules }) : undefined}
           marks={policyDiagnostics(check)}
           lines={18}
-          onSubmit={() => void save()}
+          onSubmit={() => problem === undefined && void save()}
         />
         <Explanation check={check} action={action} onAction={setAction} />
       </div>
@@ -141,15 +159,7 @@ function PolicyActions({
       <Button kind="danger" disabledReason={disabledReason} onClick={() => setOpen(true)}>
         {accessStrings.delete}
       </Button>
-      {secret !== '' && (
-        <Dialog title={accessStrings.secret} onClose={() => setSecret('')}>
-          <p>{accessStrings.secretHint}</p>
-          <p class="command">
-            <code>{secret}</code>
-            <CopyButton text={secret} />
-          </p>
-        </Dialog>
-      )}
+      {secret !== '' && <SecretDialog secret={secret} onClose={() => setSecret('')} />}
       {open && (
         <ConfirmDeletion
           kind="policy"

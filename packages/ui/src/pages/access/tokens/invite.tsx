@@ -13,37 +13,35 @@ import {
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { client, NamespaceSelect, useClusterActions } from '../../../app/index.ts';
-import { Button, CopyButton, Dialog, Field, Notice, Select } from '../../../design/index.ts';
+import { ConfirmDialog, CopyButton, Dialog, Field, Notice, Select } from '../../../design/index.ts';
 import { accessStrings, joinStrings, inviteStrings as strings } from '../../../strings/security.ts';
 
-interface Invitation {
+/** The command that redeems an invitation, and the servers' warnings about it. */
+export interface Invitation {
   readonly command: string;
   readonly warnings: readonly string[];
 }
 
-/** Dialog that creates an invitation with a ready-made role, and shows the command that redeems it. */
-export function Invite({ onClose }: { readonly onClose: () => void }): JSX.Element {
-  const [{ command, warnings }, setInvitation] = useState<Invitation>({ command: '', warnings: [] });
+/** Dialog that shows the command that redeems an invitation. */
+export function InvitationDialog({
+  command,
+  warnings,
+  onClose,
+}: Invitation & { readonly onClose: () => void }): JSX.Element {
   return (
     <Dialog title={strings.title} onClose={onClose}>
-      {command === '' ? (
-        <InviteForm onCreated={setInvitation} />
-      ) : (
-        <>
-          <p>{strings.run}</p>
-          <p class="command">
-            <code class="long">{command}</code>
-            <CopyButton text={command} />
-          </p>
-          <p class="muted">
-            {strings.webUi} <code>serai ui -authenticate</code>
-          </p>
-          {warnings.map((text) => (
-            <Notice key={text} tone="warn" title={text} />
-          ))}
-          {/@(127\.|\[::1\])/.test(command) && <Notice tone="warn" title={joinStrings.loopbackOnly} />}
-        </>
-      )}
+      <p>{strings.run}</p>
+      <p class="command">
+        <code class="long">{command}</code>
+        <CopyButton text={command} />
+      </p>
+      <p class="muted">
+        {strings.webUi} <code>serai ui -authenticate</code>
+      </p>
+      {warnings.map((text) => (
+        <Notice key={text} tone="warn" title={text} />
+      ))}
+      {/@(127\.|\[::1\])/.test(command) && <Notice tone="warn" title={joinStrings.loopbackOnly} />}
     </Dialog>
   );
 }
@@ -65,31 +63,26 @@ async function invite(
   return { command, warnings: Warnings ?? [] };
 }
 
-function InviteForm({ onCreated }: { readonly onCreated: (invitation: Invitation) => void }): JSX.Element {
+/** Dialog that creates an invitation with a ready-made role. */
+export function Invite({
+  onCreated,
+  onClose,
+}: {
+  readonly onCreated: (invitation: Invitation) => void;
+  readonly onClose: () => void;
+}): JSX.Element {
   const [name, setName] = useState('');
   const [role, setRole] = useState<NamespaceRole>('viewer');
   const [namespace, setNamespace] = useState('default');
   const [span, setSpan] = useState('');
-  const [failure, setFailure] = useState('');
-  const [busy, setBusy] = useState(false);
   const { change } = useClusterActions();
-  const create = async (): Promise<void> => {
-    setBusy(true);
-    try {
-      onCreated(await change(() => invite(name.trim(), role, namespace, span), ''));
-    } catch (error) {
-      setFailure(error instanceof Error ? error.message : String(error));
-    } finally {
-      setBusy(false);
-    }
-  };
+  const create = async (): Promise<void> => onCreated(await invite(name.trim(), role, namespace, span));
   return (
-    <form
-      class="form"
-      onSubmit={(event) => {
-        event.preventDefault();
-        if (!busy) void create();
-      }}
+    <ConfirmDialog
+      title={strings.title}
+      action={accessStrings.create}
+      run={() => change(create, '')}
+      onClose={onClose}
     >
       <Field label={accessStrings.name} value={name} onChange={setName} />
       <NamespaceSelect value={namespace} onChange={setNamespace} />
@@ -105,12 +98,6 @@ function InviteForm({ onCreated }: { readonly onCreated: (invitation: Invitation
         options={Object.entries(accessStrings.durations).map(([value, text]) => ({ value, text }))}
         onChange={setSpan}
       />
-      {failure !== '' && <Notice tone="bad" title={failure} />}
-      <div class="actions">
-        <Button type="submit" kind="main" busy={busy}>
-          {accessStrings.create}
-        </Button>
-      </div>
-    </form>
+    </ConfirmDialog>
   );
 }

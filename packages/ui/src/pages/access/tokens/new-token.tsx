@@ -5,48 +5,13 @@ import { ACLToken, make, parseDuration, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { client, useClusterActions } from '../../../app/index.ts';
-import { Button, Checkbox, CopyButton, Dialog, Field, Notice, Select } from '../../../design/index.ts';
+import { Checkbox, ConfirmDialog, Field, Select } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
-import { inviteStrings, accessStrings as strings } from '../../../strings/security.ts';
+import { accessStrings as strings } from '../../../strings/security.ts';
 
 interface NewTokenProps {
   readonly onClose: () => void;
-  readonly onCreated: () => void;
-}
-
-/** Dialog that creates an ACL token and shows its secret ID once. */
-export function NewToken({ onClose, onCreated }: NewTokenProps): JSX.Element {
-  const [secret, setSecret] = useState('');
-  return (
-    <Dialog title={secret === '' ? strings.newToken : strings.secret} onClose={onClose}>
-      {secret === '' ? (
-        <TokenForm
-          onCreated={(made) => {
-            setSecret(made);
-            onCreated();
-          }}
-        />
-      ) : (
-        <Secret secret={secret} />
-      )}
-    </Dialog>
-  );
-}
-
-function Secret({ secret }: { readonly secret: string }): JSX.Element {
-  return (
-    <>
-      <p>{strings.secretHint}</p>
-      <p class="command">
-        <code>{secret}</code>
-        <CopyButton text={secret} />
-      </p>
-      <p class="muted">
-        {strings.usageHint} <code>NOMAD_TOKEN</code>
-      </p>
-      <p class="muted">{inviteStrings.tokenHint}</p>
-    </>
-  );
+  readonly onCreated: (secret: string) => void;
 }
 
 const tokenTypes = [
@@ -54,13 +19,12 @@ const tokenTypes = [
   { value: 'management', text: strings.managementLong },
 ];
 
-function TokenForm({ onCreated }: { readonly onCreated: (secret: string) => void }): JSX.Element {
+/** Dialog that creates an ACL token. */
+export function NewToken({ onClose, onCreated }: NewTokenProps): JSX.Element {
   const [name, setName] = useState('');
   const [type, setType] = useState('client');
   const [span, setSpan] = useState('8h');
   const [chosen, setChosen] = useState<ReadonlySet<string>>(new Set());
-  const [failure, setFailure] = useState('');
-  const [busy, setBusy] = useState(false);
   const policies = useLive(routes.aclPolicies.list, {}).value ?? [];
   const roles = useLive(routes.aclRoles.list, {}).value ?? [];
   const { change } = useClusterActions();
@@ -83,26 +47,15 @@ function TokenForm({ onCreated }: { readonly onCreated: (secret: string) => void
         : null,
       ExpirationTTL: parseDuration(span) ?? 0,
     });
-    setBusy(true);
-    try {
-      const made = await change(
-        () => client().value(routes.aclTokens.create, { body, query: { show_once: true } }),
-        '',
-      );
-      onCreated(made.SecretID);
-    } catch (error) {
-      setFailure(error instanceof Error ? error.message : String(error));
-    } finally {
-      setBusy(false);
-    }
+    onCreated((await client().value(routes.aclTokens.create, { body, query: { show_once: true } })).SecretID);
   };
   return (
-    <form
-      class="form"
-      onSubmit={(event) => {
-        event.preventDefault();
-        if (isReady && !busy) void create();
-      }}
+    <ConfirmDialog
+      title={strings.newToken}
+      action={strings.create}
+      disabledReason={isReady ? undefined : strings.choosePolicies}
+      run={() => change(create, '')}
+      onClose={onClose}
     >
       <Field label={strings.name} value={name} onChange={setName} />
       <Select label={strings.tokenType} value={type} options={tokenTypes} onChange={setType} />
@@ -133,17 +86,6 @@ function TokenForm({ onCreated }: { readonly onCreated: (secret: string) => void
         options={Object.entries(strings.durations).map(([value, text]) => ({ value, text }))}
         onChange={setSpan}
       />
-      {failure !== '' && <Notice tone="bad" title={failure} />}
-      <div class="actions">
-        <Button
-          type="submit"
-          kind="main"
-          busy={busy}
-          disabledReason={isReady ? undefined : strings.choosePolicies}
-        >
-          {strings.create}
-        </Button>
-      </div>
-    </form>
+    </ConfirmDialog>
   );
 }

@@ -12,12 +12,22 @@ import {
   useFrame,
   usePermissions,
 } from '../../../app/index.ts';
-import { Button, EmptyState, Loading, parseTimestamp, Table, Time } from '../../../design/index.ts';
+import {
+  Button,
+  CopyButton,
+  EmptyState,
+  Loading,
+  parseTimestamp,
+  Table,
+  Time,
+} from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
 import { ConfirmDeletion, shortId } from '../../../objects/index.ts';
-import { inviteStrings, accessStrings as strings } from '../../../strings/security.ts';
-import { Invite } from './invite.tsx';
+import { inviteStrings, rotationStrings, accessStrings as strings } from '../../../strings/security.ts';
+import { type Invitation, InvitationDialog, Invite } from './invite.tsx';
 import { NewToken } from './new-token.tsx';
+import { RotateToken } from './rotate.tsx';
+import { SecretDialog } from './secret-dialog.tsx';
 
 /** Lists ACL tokens with their permissions and expiration. */
 export function Tokens(): JSX.Element {
@@ -27,6 +37,9 @@ export function Tokens(): JSX.Element {
   const [inviting, setInviting] = useState(false);
   const lacksCa = useLive(routes.pki.status, value ? {} : undefined).value?.Enabled === false;
   const [pending, setPending] = useState<ACLTokenListStub | undefined>();
+  const [rotated, setRotated] = useState<ACLTokenListStub>();
+  const [secret, setSecret] = useState('');
+  const [invitation, setInvitation] = useState<Invitation>();
   return (
     <>
       <div class="row">
@@ -43,10 +56,22 @@ export function Tokens(): JSX.Element {
       </div>
       {value === undefined &&
         (error === undefined ? <Loading lines={6} /> : <ProblemNotice error={error} retry={retry} whole />)}
-      {value !== undefined && <List tokens={value ?? []} onDelete={setPending} />}
-      {open && <NewToken onClose={() => setOpen(false)} onCreated={retry} />}
-      {inviting && <Invite onClose={() => setInviting(false)} />}
-      {pending && <DeleteToken token={pending} onClose={() => setPending(undefined)} onDone={retry} />}
+      {value !== undefined && <List tokens={value ?? []} onDelete={setPending} onRotate={setRotated} />}
+      {open && <NewToken onClose={() => setOpen(false)} onCreated={setSecret} />}
+      {rotated && (
+        <RotateToken
+          accessor={rotated.AccessorID}
+          name={labelOf(rotated)}
+          onRotated={setSecret}
+          onClose={() => setRotated(undefined)}
+        />
+      )}
+      {secret !== '' && !open && !rotated && <SecretDialog secret={secret} onClose={() => setSecret('')} />}
+      {inviting && <Invite onCreated={setInvitation} onClose={() => setInviting(false)} />}
+      {invitation && !inviting && (
+        <InvitationDialog {...invitation} onClose={() => setInvitation(undefined)} />
+      )}
+      {pending && <DeleteToken token={pending} onClose={() => setPending(undefined)} />}
     </>
   );
 }
@@ -54,9 +79,14 @@ export function Tokens(): JSX.Element {
 const nameOf = ({ Name, AccessorID }: ACLTokenListStub): string =>
   Name || strings.unnamed(shortId(AccessorID));
 
+/** Tells tokens of one name apart. */
+const labelOf = (token: ACLTokenListStub): string =>
+  token.Name ? `${token.Name} (${shortId(token.AccessorID)})` : nameOf(token);
+
 function List(props: {
   readonly tokens: readonly ACLTokenListStub[];
   readonly onDelete: (token: ACLTokenListStub) => void;
+  readonly onRotate: (token: ACLTokenListStub) => void;
 }): JSX.Element {
   const { user } = useFrame();
   return (
@@ -71,8 +101,17 @@ function List(props: {
           cell: (token) => (
             <>
               <b>{nameOf(token)}</b> {token.AccessorID === user.id && <span class="tag">{strings.own}</span>}
+              <small class="if-narrow">
+                <Accessor token={token} />
+              </small>
             </>
           ),
+        },
+        {
+          key: 'accessor',
+          title: strings.columns.accessor,
+          cell: (token) => <Accessor token={token} />,
+          wide: true,
         },
         {
           key: 'rights',
@@ -96,20 +135,40 @@ function List(props: {
           key: 'delete',
           title: '',
           end: true,
-          cell: (token) =>
-            token.AccessorID !== user.id && (
+          cell: (token) => (
+            <span class="row-buttons">
               <Button
                 small
                 kind="quiet"
-                icon="close"
-                label={`${strings.delete} ${nameOf(token)}`}
-                onClick={() => props.onDelete(token)}
+                icon="restart"
+                label={`${rotationStrings.action} ${labelOf(token)}`}
+                disabledReason={token.AccessorID === user.id ? rotationStrings.own : undefined}
+                onClick={() => props.onRotate(token)}
               />
-            ),
+              {token.AccessorID !== user.id && (
+                <Button
+                  small
+                  kind="quiet"
+                  icon="close"
+                  label={`${strings.delete} ${labelOf(token)}`}
+                  onClick={() => props.onDelete(token)}
+                />
+              )}
+            </span>
+          ),
         },
       ]}
       empty={<EmptyState title={strings.noTokens} />}
     />
+  );
+}
+
+function Accessor({ token }: { readonly token: ACLTokenListStub }): JSX.Element {
+  return (
+    <span class="row-buttons">
+      <code title={token.AccessorID}>{shortId(token.AccessorID)}</code>
+      <CopyButton text={token.AccessorID} label={strings.copyAccessor(nameOf(token))} />
+    </span>
   );
 }
 
@@ -131,23 +190,18 @@ function TokenPermissions({ token }: { readonly token: ACLTokenListStub }): JSX.
   );
 }
 
-function DeleteToken(props: {
-  readonly token: ACLTokenListStub;
-  readonly onClose: () => void;
-  readonly onDone: () => void;
-}): JSX.Element {
-  const { token, onClose, onDone } = props;
+function DeleteToken(props: { readonly token: ACLTokenListStub; readonly onClose: () => void }): JSX.Element {
+  const { token, onClose } = props;
   const { change } = useClusterActions();
   const run = async (): Promise<void> => {
     const params = { accessor: token.AccessorID };
     await change(() => client().value(routes.aclTokens.delete, { params }), strings.deleted(nameOf(token)));
-    onDone();
   };
   return (
     <ConfirmDeletion
       kind="token"
       name={token.AccessorID}
-      title={strings.deleteToken(nameOf(token))}
+      title={strings.deleteToken(labelOf(token))}
       action={strings.delete}
       run={run}
       onClose={onClose}

@@ -10,6 +10,7 @@ import { hasBrowser, TestBrowser } from './ui/browser.ts';
 import { allocationChecks } from './ui/checks/allocations.ts';
 import { changingStateChecks } from './ui/checks/changing-state.ts';
 import { clusterChecks } from './ui/checks/cluster.ts';
+import { formChecks } from './ui/checks/forms.ts';
 import { frameChecks } from './ui/checks/frame.ts';
 import { jobChecks } from './ui/checks/jobs.ts';
 import { journeyChecks } from './ui/checks/journeys.ts';
@@ -31,6 +32,7 @@ const checks = [
   ...tenantChecks,
   ...usageChecks,
   ...changingStateChecks,
+  ...formChecks,
 ].filter(({ name }) => wanted.test(name));
 
 /** Default timeout for waits in the checks, in milliseconds. */

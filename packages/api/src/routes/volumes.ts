@@ -57,7 +57,7 @@ export const volumeRoutes = routeGroup('volumes', {
     response: json(HostVolumeDetails),
     blocking: true,
     args: ({ params, query }) => ({ ID: params.id, ...(query.usage && { WithUsage: true }) }),
-    result: ({ Volume, Usage }) => ({ ...found(Volume, 'volume not found'), ...(Usage && { Usage }) }),
+    result: ({ Volume, Usage }) => found(Volume && Usage ? { ...Volume, Usage } : Volume, 'volume not found'),
   }),
   checkSeed: forward({
     by: HostVolume_CheckSeed,

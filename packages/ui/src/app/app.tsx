@@ -98,7 +98,7 @@ function SignedInApp(props: {
   const [asking, setAsking] = useState(false);
   const { path, query } = useLocation();
   const live = useMemo(
-    () => new LiveCache({ client, sessionKey: () => `${user.id} ${region()}` }),
+    () => new LiveCache({ client, sessionKey: () => `${user.id} ${region()}`, isManagement: user.management }),
     [user.id],
   );
   useEffect(() => live.start(), [live]);

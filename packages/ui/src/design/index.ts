@@ -10,7 +10,6 @@ export { nowMs, updateServerTime, useNow } from './clock.ts';
 export { Conflict } from './conflict.tsx';
 export { ConfirmDialog, Dialog, RefetchContext } from './dialog.tsx';
 export { Checkbox, Field, SearchField, SegmentedControl, Select, ValueField } from './field.tsx';
-export { useFirstRows } from './first-rows.tsx';
 export * from './format.ts';
 export { Icon, type IconName } from './icon.tsx';
 export {

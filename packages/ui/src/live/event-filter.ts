@@ -29,6 +29,25 @@ const topics: Readonly<Record<string, readonly string[]>> = {
   overview: [...work, 'Node'],
 };
 
+const storage = ['HostVolume', 'CSIVolume', 'CSIPlugin'] as const;
+
+/** Like `topics`, for the events that the web UI subscribes to only with a management token. Other tokens poll. */
+const managed: Readonly<Record<string, readonly string[]>> = {
+  variables: ['Variable'],
+  'acl-tokens': ['ACLToken'],
+  'acl-policies': ['ACLPolicy'],
+  'acl-roles': ['ACLRole'],
+  'acl-auth-methods': ['ACLAuthMethod'],
+  'acl-binding-rules': ['ACLBindingRule'],
+  volumes: storage,
+  csi: storage,
+};
+
+/** The topics that the web UI adds to its subscription for a management token. */
+export const managementTopics: readonly string[] = [...new Set(Object.values(managed).flat())];
+
+const groupOf = (name: string): string => name.split('.')[0] ?? '';
+
 const byRoute: Readonly<Record<string, readonly string[]>> = {
   'nodes.allocations': ['Allocation'],
   'overview.jobs': status,
@@ -60,7 +79,10 @@ export function eventFilterFor(
   params: Readonly<Record<string, string>> | undefined,
   about?: string,
 ): EventFilter | undefined {
-  const found = byRoute[name] ?? topics[name.split('.')[0] ?? ''];
+  const own = managed[groupOf(name)];
+  // A volume's state and users change with nodes and allocations, whose events don't name it.
+  if (own) return { topics: own === storage ? [...own, 'Node', 'Allocation'] : own };
+  const found = byRoute[name] ?? topics[groupOf(name)];
   // Allocation events have no key for the node.
   return found && { topics: found, id: name === 'nodes.allocations' ? undefined : (params?.['id'] ?? about) };
 }
@@ -71,7 +93,7 @@ export function matchesFilter({ topics: wanted, id }: EventFilter, event: LiveEv
   return id === undefined || event.key === id || event.keys.includes(id);
 }
 
-/** Routes whose responses also depend on what no event covers: the time, heartbeats, failing requests, namespaces or roles. */
+/** Routes whose responses also depend on what no event covers: the time, heartbeats, failing requests or namespaces. */
 const polled: ReadonlySet<string> = new Set([
   'overview.attention',
   'overview.jobs',
@@ -79,9 +101,9 @@ const polled: ReadonlySet<string> = new Set([
   'project.list',
   'project.get',
   'namespaces.list',
-  'acl-roles.list',
 ]);
 const pollMs = 10_000;
 
 /** Returns the interval in milliseconds at which the web UI refetches an API route without an event, if it does. */
-export const pollIntervalFor = (name: string): number | undefined => (polled.has(name) ? pollMs : undefined);
+export const pollIntervalFor = (name: string, isManagement: boolean): number | undefined =>
+  polled.has(name) || (!isManagement && groupOf(name) in managed) ? pollMs : undefined;

@@ -2,7 +2,7 @@
 // The cache of all live queries, and its connection to the event stream.
 
 import { type ApiClient, ApiError, type ResponseOf, type Route, type RouteInput } from '@serai/api';
-import { eventFilterFor } from './event-filter.ts';
+import { eventFilterFor, pollIntervalFor } from './event-filter.ts';
 import { LiveQuery, type QueryState } from './live-query.ts';
 import { EventFeed, type StreamState } from './stream.ts';
 
@@ -43,6 +43,8 @@ export interface QuerySubscription<T> {
 export interface LiveCacheDependencies {
   readonly client: () => ApiClient;
   readonly sessionKey: () => string;
+  /** Whether the user's token may subscribe to every topic. */
+  readonly isManagement?: boolean;
 }
 
 /**
@@ -130,7 +132,7 @@ export class LiveCache {
     const reader = new LiveQuery<unknown>({
       read: (signal) => this.#parts.client().request(route, { ...input, signal }),
       filter: eventFilterFor(route.name, (input as { params?: Record<string, string> }).params, about),
-      everyMs,
+      everyMs: everyMs ?? pollIntervalFor(route.name, this.#parts.isManagement === true),
       now: () => performance.now(),
       after: (ms, run) => {
         const timer = setTimeout(run, ms);

@@ -3,6 +3,7 @@
 
 import { type ApiClient, ApiError, JsonSplitter, routes } from '@serai/api';
 import { type LiveEvent, parseEvents } from './event.ts';
+import { managementTopics } from './event-filter.ts';
 
 /**
  * The state of the web UI's connection to the agent's event stream. `polling` is the fallback when the token may not
@@ -18,6 +19,7 @@ export interface EventFeedDependencies {
   readonly client: () => ApiClient;
   /** Identifies the user and region. Tabs with the same key share a stream. */
   readonly sessionKey: () => string;
+  readonly isManagement?: boolean;
   /** The index to start at, or undefined for new events only. */
   readonly since: () => number | undefined;
   /** Whether the page's first fetches have finished, which determines the start index. */
@@ -114,7 +116,7 @@ export class EventFeed {
   async #lead(signal: AbortSignal): Promise<void> {
     for (let waited = 0; waited < settleMs && !this.#parts.isSettled(); waited += settleStepMs)
       await sleep(settleStepMs, signal);
-    let topics: readonly string[] = allTopics;
+    let topics: readonly string[] = [...allTopics, ...(this.#parts.isManagement ? managementTopics : [])];
     for (let gap = false; !signal.aborted; ) {
       try {
         await this.#read({ topics, gap }, signal);

@@ -4,7 +4,6 @@
 import type { ResponseOf, Route, RouteInput } from '@serai/api';
 import { createContext } from 'preact';
 import { useContext, useEffect, useMemo, useReducer, useRef } from 'preact/hooks';
-import { pollIntervalFor } from './event-filter.ts';
 import type { LiveCache } from './live-cache.ts';
 import type { QueryState } from './live-query.ts';
 import type { StreamState } from './stream.ts';
@@ -49,7 +48,7 @@ const nothing = { first: true } as const;
 export function useLive<R extends Route>(
   route: R,
   input: RouteInput<R> | undefined,
-  { everyMs = pollIntervalFor(route.name), about }: LiveOptions = {},
+  { everyMs, about }: LiveOptions = {},
 ): LiveResult<ResponseOf<R>> {
   const live = useLiveCache();
   const [, render] = useReducer((count: number) => count + 1, 0);

@@ -31,7 +31,6 @@ export const designStrings = {
   previous: 'Previous',
   next: 'Next',
   showChanges: (count: number): string => `Show ${pluralize(count, 'change')}`,
-  showMore: (count: number): string => `Show ${count} more`,
   working: 'Working…',
   dismiss: 'Dismiss',
   noRows: 'No items',

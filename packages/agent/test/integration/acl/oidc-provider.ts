@@ -35,6 +35,8 @@ export async function startProvider(
     readonly claims: Readonly<Record<string, unknown>>;
     /** Like Google, it takes Basic credentials literally instead of percent-decoding them. */
     readonly isLikeGoogle?: boolean;
+    /** Read for each request: whether logins are refused, and the path prefix that gets no response, or ''. */
+    readonly faults?: { readonly refuses: boolean; readonly hangsAt: string };
   },
 ): Promise<string> {
   const server = createServer();
@@ -80,11 +82,16 @@ export async function startProvider(
   });
   const serve = provider.callback();
   server.on('request', (incoming: IncomingMessage, response: ServerResponse) => {
+    const { refuses, hangsAt } = options.faults ?? {};
+    if (hangsAt && incoming.url?.startsWith(hangsAt)) return;
+    const result = refuses
+ ? { error: 'access_denied', error_description: 'Your account is disabled' }
+ : { login: { accountId: 'anna' }, consent: {} };
     const basic = /^Basic (.+)/.exec(incoming.headers.authorization ?? '')?.[1];
     if (options.isLikeGoogle && basic && atob(basic) !== `${client.id}:${client.secret}`)
       response.writeHead(401, { 'content-type': 'application/json' }).end('{"error":"invalid_client"}');
     else if (!incoming.url?.startsWith('/interaction/')) serve(incoming, response);
-    else void provider.interactionFinished(incoming, response, { login: { accountId: 'anna' }, consent: {} });
+    else void provider.interactionFinished(incoming, response, result);
   });
   return issuer;
 }

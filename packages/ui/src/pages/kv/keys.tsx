@@ -11,15 +11,15 @@ import {
   PageHeader,
   SearchField,
   Table,
-  useFirstRows,
+  useClipped,
 } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { Loaded } from '../../objects/index.ts';
 import { kvStrings as strings } from '../../strings/storage.ts';
 import { kvCrumbs } from './crumbs.ts';
 
-/** Number of keys that are listed at first, and added by each click. */
-const keysPerStep = 500;
+/** Number of keys that are listed at first. */
+const firstKeys = 500;
 
 /** The page that lists the keys and directories under `?prefix=` in the catalog's key/value store. */
 export function Page({ query }: PageProps): JSX.Element {
@@ -52,11 +52,11 @@ export function Page({ query }: PageProps): JSX.Element {
 function Keys({ prefix, find }: { readonly prefix: string; readonly find: string }): JSX.Element {
   const result = useLive(routes.catalog.keys, { options: { prefix } }, { everyMs: 10_000 });
   const all = result.value ?? [];
-  const [keys, more] = useFirstRows(
+  const { shown: keys, more } = useClipped(
     all.filter(
       (key) => key !== prefix && key.slice(prefix.length).toLowerCase().includes(find.toLowerCase()),
     ),
-    keysPerStep,
+    firstKeys,
   );
   const isKey = all.includes(prefix);
   return (
@@ -74,7 +74,7 @@ function Keys({ prefix, find }: { readonly prefix: string; readonly find: string
             keyOf={(key) => key}
             href={(key) => (key.endsWith('/') ? to('kv', { prefix: key }) : to('kv/edit', { key }))}
             columns={[{ key: 'key', title: strings.key, cell: (key) => key.slice(prefix.length) }]}
-            list={`${find} ${more ? keys.length : ''}`}
+            list={`${find} ${more === null}`}
             empty={
               find === '' ? (
                 <EmptyState title={isKey ? strings.noOthers : strings.none}>{strings.noneHint}</EmptyState>

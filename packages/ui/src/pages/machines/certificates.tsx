@@ -26,7 +26,7 @@ import {
   Section,
   Table,
   Time,
-  useFirstRows,
+  useClipped,
   useNow,
 } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
@@ -121,7 +121,7 @@ function List(props: {
   const fitting = newest.filter(
     (each) => nameOf(each).toLowerCase().includes(wanted) || each.Holder.startsWith(wanted),
   );
-  const [rows, more] = useFirstRows(fitting, maxRows);
+  const { shown: rows, more } = useClipped(fitting, maxRows);
   return (
     <Section title={strings.issued}>
       {newest.length > manyRows && (

@@ -14,15 +14,15 @@ import {
   Section,
   Time,
   type Tone,
-  useFirstRows,
+  useClipped,
 } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { postureStrings as strings } from '../../strings/security.ts';
 import { Credentials } from './credentials.tsx';
 
 const tones: Readonly<Record<string, Tone>> = { high: 'bad', medium: 'warn', low: 'busy', note: 'busy' };
-/** Number of a finding's locations that are listed at first, and added by each click. */
-const placesPerStep = 20;
+/** Number of a finding's locations that are listed at first. */
+const firstPlaces = 5;
 
 /** The security page: the score, findings with their fixes, and credentials that expire soon. */
 export function Page(): JSX.Element {
@@ -84,7 +84,7 @@ function byCheck(findings: readonly PostureFinding[]): (readonly PostureFinding[
 
 function Finding({ group }: { readonly group: readonly PostureFinding[] }): JSX.Element | null {
   const [first] = group;
-  const [places, more] = useFirstRows(group, placesPerStep);
+  const { shown: places, more } = useClipped(group, firstPlaces);
   if (!first) return null;
   return (
     <li>

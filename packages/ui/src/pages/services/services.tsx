@@ -66,7 +66,6 @@ function All({ namespace, find }: { readonly namespace: string; readonly find: s
   const ofJobs = useLive(
     routes.services.list,
     { query: { provider: 'all', health: true, declared: true }, options: { namespace: namespace || '*' } },
-    { everyMs },
   );
   const outside = useLive(routes.catalog.services, namespace === '' ? {} : undefined, { everyMs });
   // Most tokens can't read the catalog.
@@ -119,7 +118,6 @@ function OfJobs({ name, namespace }: { readonly name: string; readonly namespace
   const result = useLive(
     routes.services.get,
     { params: { name }, query: { provider: 'all', health: true }, options: { namespace } },
-    { everyMs },
   );
   return <Loaded result={result}>{(instances) => <ServiceInstances instances={instances ?? []} />}</Loaded>;
 }

@@ -5,12 +5,6 @@ import type { JSX } from 'preact';
 import { Badge } from '../../design/index.ts';
 import { storageStrings as strings } from '../../strings/storage.ts';
 
-/**
- * Interval in milliseconds at which the web UI's volume and CSI plugin pages poll the API, since those objects cause no
- * events.
- */
-export const everyMs = 5_000;
-
 /** The state of a dynamic host volume. */
 export function HostVolumeBadge({ state }: { readonly state: string }): JSX.Element {
   return (

@@ -8,7 +8,6 @@ import { Badge, DescriptionList, PageHeader, Section, Table } from '../../design
 import { useLive } from '../../live/index.ts';
 import { AllocationTable, Loaded, shortId } from '../../objects/index.ts';
 import { storageStrings as strings } from '../../strings/storage.ts';
-import { everyMs } from './badges.tsx';
 
 /** The page that shows a CSI plugin's controllers, node plugins and allocations. */
 export function Page({ params }: PageProps): JSX.Element {
@@ -17,7 +16,7 @@ export function Page({ params }: PageProps): JSX.Element {
   return (
     <>
       <PageHeader title={id} crumbs={[{ text: strings.title, href: to('storage') }]} />
-      <Loaded result={useLive(routes.csi.plugin, { params: { id } }, { everyMs })}>
+      <Loaded result={useLive(routes.csi.plugin, { params: { id } })}>
         {(plugin) => (
           <>
             <DescriptionList

@@ -16,7 +16,7 @@ import { type Column, formatBytes, PageHeader, SearchField, Section, Table } fro
 import { useLive } from '../../live/index.ts';
 import { Loaded, shortId } from '../../objects/index.ts';
 import { storageStrings as strings } from '../../strings/storage.ts';
-import { CsiVolumeBadge, everyMs, HostVolumeBadge, PluginHealth } from './badges.tsx';
+import { CsiVolumeBadge, HostVolumeBadge, PluginHealth } from './badges.tsx';
 
 const hostColumns: readonly Column<HostVolumeStub>[] = [
   { key: 'name', title: strings.name, cell: ({ Name }) => Name },
@@ -109,7 +109,7 @@ function Volumes<T extends HostVolumeStub | CSIVolListStub>({
   readonly columns: readonly Column<T>[];
   readonly filter: Filter;
 }): JSX.Element {
-  const result = useLive(routes.volumes.list, { query: { type }, options: { namespace: '*' } }, { everyMs });
+  const result = useLive(routes.volumes.list, { query: { type }, options: { namespace: '*' } });
   // Without the permission, the list is empty rather than denied.
   const permission = `${type === 'host' ? 'host-volume-read' : 'csi-list-volume'} on any namespace`;
   const denied = usePermissions([permission]).deniedReason(permission);
@@ -135,7 +135,7 @@ function Volumes<T extends HostVolumeStub | CSIVolListStub>({
 function Plugins({ filter }: { readonly filter: Filter }): JSX.Element {
   return (
     <Section title={strings.plugins}>
-      <Loaded result={useLive(routes.csi.plugins, { query: { type: 'csi' } }, { everyMs })}>
+      <Loaded result={useLive(routes.csi.plugins, { query: { type: 'csi' } })}>
         {(rows) => (
           <Table
             label={strings.plugins}

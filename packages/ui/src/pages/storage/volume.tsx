@@ -29,7 +29,7 @@ import { useLive } from '../../live/index.ts';
 import { AllocationTable, Loaded, shortId } from '../../objects/index.ts';
 import { inNamespace } from '../../strings/design.ts';
 import { storageStrings as strings } from '../../strings/storage.ts';
-import { CsiVolumeBadge, everyMs, HostVolumeBadge, PluginHealth } from './badges.tsx';
+import { CsiVolumeBadge, HostVolumeBadge, PluginHealth } from './badges.tsx';
 
 type Target = { readonly params: { readonly id: string }; readonly options: { readonly namespace: string } };
 
@@ -48,7 +48,7 @@ export function Page({ params }: PageProps): JSX.Element {
 
 function Host({ target }: { readonly target: Target }): JSX.Element {
   return (
-    <Loaded result={useLive(routes.volumes.getHost, { ...target, query: { usage: true } }, { everyMs })}>
+    <Loaded result={useLive(routes.volumes.getHost, { ...target, query: { usage: true } })}>
       {(volume) => (
         <>
           <PageHeader
@@ -113,7 +113,7 @@ function Csi({ target }: { readonly target: Target }): JSX.Element {
     namespace: target.options.namespace,
   };
   return (
-    <Loaded result={useLive(routes.csi.get, target, { everyMs })}>
+    <Loaded result={useLive(routes.csi.get, target)}>
       {(volume) => (
         <>
           <PageHeader

@@ -125,7 +125,7 @@ export function Page(): JSX.Element {
       <RecordList
         title={pageTitles.namespaces}
         kind={kindWith(quotas)}
-        result={useLive(routes.namespaces.list, {}, { everyMs: 10_000 })}
+        result={useLive(routes.namespaces.list, {})}
         idOf={({ Name }) => Name}
         columns={[
           {

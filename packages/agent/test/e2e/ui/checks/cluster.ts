@@ -100,7 +100,7 @@ export const clusterChecks: readonly UiCheck[] = [
   {
     name: 'a policy says what it allows while it is written, and its token may do just that',
     run: async (stage) => {
-      await using opened = await open(stage, 'access-control/policies/new');
+      await using opened = await open(stage, 'access-control/new-policy');
       const { page } = opened;
       await page.getByLabel('Name').fill('night-shift');
       await page.getByRole('button', { name: 'submit-job on namespace default' }).click();
@@ -155,6 +155,8 @@ export const clusterChecks: readonly UiCheck[] = [
       await page.getByRole('button', { name: 'Create a join token' }).click();
       await page.getByText(/^serai join \S+@127\.\S+$/).waitFor();
       await page.getByText('1 use left').waitFor();
+      await page.getByText('Server', { exact: true }).click();
+      await page.getByText(/^serai join /).waitFor({ state: 'detached' });
       await assertAccessible(page, 'a new machine');
       await page.getByRole('button', { name: 'Delete' }).click();
       await page.getByText('No active join tokens.').waitFor();

@@ -245,7 +245,7 @@ export const tenantChecks: readonly UiCheck[] = [
   {
     name: 'a new policy, namespace or key never replaces one of that name',
     run: async (stage) => {
-      await using opened = await open(stage, 'access-control/policies/new');
+      await using opened = await open(stage, 'access-control/new-policy');
       const { page } = opened;
       await page.getByLabel('Name').fill('reader');
       await press(page, 'Save');
@@ -265,8 +265,6 @@ export const tenantChecks: readonly UiCheck[] = [
       await press(page, 'New role');
       await fill(page, /^Name/, 'auditors');
       await page.getByRole('dialog').getByLabel('reader', { exact: true }).check();
-      await page.keyboard.press('Escape');
-      await press(page, 'New role');
       await press(page, 'Save');
       await page.getByRole('row', { name: /auditors reader/ }).waitFor();
 

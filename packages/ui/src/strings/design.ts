@@ -45,6 +45,7 @@ export const conflictStrings = {
   mine: 'Your draft',
   keep: 'Keep my draft',
   discard: 'Discard my draft',
+  notSaved: 'Not saved, because someone else changed it first.',
   unresolved: 'Keep or discard your draft first',
 } as const;
 

@@ -3,9 +3,9 @@
 
 import { render } from 'preact';
 import { App, preloadPage } from './app/app.tsx';
+import { loadInitialSession } from './app/initial-session.ts';
 import { interceptLinks } from './app/location.ts';
 import { prefetch } from './app/session/early.ts';
-import { loadInitialSession } from './app/initial-session.ts';
 import { applyTheme } from './design/index.ts';
 import { pages } from './pages/list.ts';
 import { signInStrings } from './strings/frame.ts';

@@ -67,7 +67,10 @@ test('layers import only from lower layers', () => {
   );
 });
 
-for (const [name, nodeOf] of [['files', (path: string): string => path], ['directories', dirname]] as const)
+for (const [name, nodeOf] of [
+  ['files', (path: string): string => path],
+  ['directories', dirname],
+] as const)
   test(`the ${name} form no import cycle, type imports included`, () => {
     const graph = new Map<string, Set<string>>();
     for (const { path, imports } of product)

@@ -27,7 +27,11 @@ test('single sign-on says why it failed if the provider refuses or hangs, and wo
   };
   const method = { Name: 'company', Type: 'OIDC', TokenLocality: 'local', MaxTokenTTL: '1h', Config };
   await put(`${origin}/v1/acl/auth-method`, method, admin);
-  await put(`${origin}/v1/acl/binding-rule`, { AuthMethod: 'company', BindType: 'policy', BindName: 'reader' }, admin);
+  await put(
+    `${origin}/v1/acl/binding-rule`,
+    { AuthMethod: 'company', BindType: 'policy', BindName: 'reader' },
+    admin,
+  );
 
   await using browser = await TestBrowser.start(origin);
   const page = await (await browser.context({ origins: [origin, issuer] })).newPage();

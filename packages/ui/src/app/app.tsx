@@ -20,13 +20,13 @@ import { signInStrings, frameStrings as strings } from '../strings/frame.ts';
 import { FrameContext, useTitle } from './context.ts';
 import { discardDrafts, draftDocuments, hasDrafts } from './drafts.ts';
 import { AppFrame } from './frame.tsx';
+import { type InitialSession, loadInitialSession } from './initial-session.ts';
 import { currentLocation, region, to, useLocation } from './location.ts';
 import type { PageEntry, PageProps } from './page.ts';
 import { ProblemNotice, problemMessage } from './problem.tsx';
 import { findPage, type RouteMatch } from './router.ts';
 import { type CurrentUser, client, fetchCurrentUser, onSessionExpired, signOut } from './session/session.ts';
 import { SignInForm, SignInPage } from './sign-in.tsx';
-import { type InitialSession, loadInitialSession } from './initial-session.ts';
 
 /** Delay before the session is requested again from an agent that did not respond, in milliseconds. */
 const retryMs = 2_000;
@@ -98,7 +98,8 @@ function SignedInApp(props: {
   const [asking, setAsking] = useState(false);
   const { path, query } = useLocation();
   const live = useMemo(
-    () => new LiveCache({ client, sessionKey: () => `${user.id} ${region()}`, isManagement: user.management }),
+    () =>
+      new LiveCache({ client, sessionKey: () => `${user.id} ${region()}`, isManagement: user.management }),
     [user.id],
   );
   useEffect(() => live.start(), [live]);

@@ -8,7 +8,6 @@ import { Icon } from '../design/index.ts';
 import { frameStrings as strings } from '../strings/frame.ts';
 import { linkTo, to } from './location.ts';
 import type { PageEntry } from './page.ts';
-import { client } from './session/session.ts';
 import {
   findPages,
   fromFuzzyMatch,
@@ -19,6 +18,7 @@ import {
   type SearchTarget,
   sortResults,
 } from './search-results.ts';
+import { client } from './session/session.ts';
 
 /** Delay between the last keystroke and the search request, in milliseconds. */
 const debounceMs = 120;

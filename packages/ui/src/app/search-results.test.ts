@@ -2,7 +2,13 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { fromFuzzyMatch, fromPrefixMatch, looksLikeId, looksLikeIpAddress, sortResults } from './search-results.ts';
+import {
+  fromFuzzyMatch,
+  fromPrefixMatch,
+  looksLikeId,
+  looksLikeIpAddress,
+  sortResults,
+} from './search-results.ts';
 
 test('pasted IDs and IP addresses are recognized by their format', () => {
   for (const id of ['05237307', '0523', '05237307-ca5c-4177-b240-7b5405ab1926'])

@@ -3,8 +3,8 @@
 
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { Button } from './button.tsx';
 import { clippedStrings as strings } from '../strings/objects.ts';
+import { Button } from './button.tsx';
 
 /** Returns the items to show, at first only `count`, and the button that shows the others. */
 export function useClipped<T>(

@@ -6,6 +6,7 @@ export { Badge, StatusIcon, type Tone } from './badge.tsx';
 export { Button, CopyButton, LinkButton } from './button.tsx';
 export { type BarSegment, Meter, StackedBar } from './chart.tsx';
 export type { ChartPeriod, Point } from './chart-scale.ts';
+export { useClipped } from './clipped.tsx';
 export { nowMs, updateServerTime, useNow } from './clock.ts';
 export { Conflict } from './conflict.tsx';
 export { ConfirmDialog, Dialog, RefetchContext } from './dialog.tsx';
@@ -27,4 +28,3 @@ export { applyTheme, getPreference, setPreference, usePreference } from './prefe
 export { type Column, Pager, type Sort, Table } from './table.tsx';
 export { Time } from './time.tsx';
 export { type ChartMark, TimeChart } from './time-chart.tsx';
-export { useClipped } from './clipped.tsx';

@@ -93,13 +93,14 @@ export function matchesFilter({ topics: wanted, id }: EventFilter, event: LiveEv
   return id === undefined || event.key === id || event.keys.includes(id);
 }
 
-/** Routes whose responses also depend on what no event covers: the time, heartbeats, failing requests or namespaces. */
+/** Routes whose responses also depend on what no event covers: the time, heartbeats, failing requests, backups or namespaces. */
 const polled: ReadonlySet<string> = new Set([
   'overview.attention',
   'overview.jobs',
   'services.get',
   'project.list',
   'project.get',
+  'operation.list',
   'namespaces.list',
 ]);
 const pollMs = 10_000;

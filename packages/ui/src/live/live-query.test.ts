@@ -17,7 +17,10 @@ const eventOf = (key: string, index: number): LiveEvent => ({
   index,
 });
 
-function stage(answers: readonly (number | Error)[], everyMs?: number): {
+function stage(
+  answers: readonly (number | Error)[],
+  everyMs?: number,
+): {
   reader: LiveQuery<number>;
   reads: () => number;
   pass: (ms: number) => Promise<void>;

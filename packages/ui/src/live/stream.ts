@@ -30,7 +30,16 @@ export interface EventFeedDependencies {
   readonly onState: (state: StreamState) => void;
 }
 
-const allTopics = ['Job', 'Allocation', 'Deployment', 'Evaluation', 'Service', 'Operation', 'Check', 'Node'] as const;
+const allTopics = [
+  'Job',
+  'Allocation',
+  'Deployment',
+  'Evaluation',
+  'Service',
+  'Operation',
+  'Check',
+  'Node',
+] as const;
 /** Delay before reconnecting a broken stream, in milliseconds. */
 const reopenMs = 2000;
 /** Maximum wait for the first fetches, and the interval of checking for them, in milliseconds. */

@@ -100,7 +100,8 @@ export const releaseStrings = {
   undo: 'Undo',
   undoRelease: (number: number): string => `Undo release ${number}`,
   undoTitle: (app: string): string => `Undo the last environment change of ${app}?`,
-  undoHint: (names: string): string => `This restores the previous value of ${names}, and replaces the instances that use it.`,
+  undoHint: (names: string): string =>
+    `This restores the previous value of ${names}, and replaces the instances that use it.`,
   undoing: (number: number): string => `Undoing release ${number}`,
   noLogs: 'No logs of this release',
   noLogsHint: 'Its instances have not started, belong to a later release now, or were garbage-collected.',

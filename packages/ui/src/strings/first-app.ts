@@ -6,7 +6,8 @@ import { pageTitles } from './pages.ts';
 /** UI strings of the form that generates and releases a Compose file for a container image. */
 export const firstAppStrings = {
   title: pageTitles.newApp,
-  intro: 'Runs a container image as an app. To change it later, save the Compose file, and run “serai compose up”.',
+  intro:
+    'Runs a container image as an app. To change it later, save the Compose file, and run “serai compose up”.',
   name: 'Name',
   image: 'Image',
   port: 'Port',

@@ -153,7 +153,8 @@ export const actionStrings = {
   canariesUnhealthy: 'Not all canaries are healthy yet.',
   awaitsPromotion: 'The previous version keeps serving until you promote the canaries.',
   revertHasCanaries: 'This version starts with canaries',
-  revertHasCanariesHint: 'The current version keeps serving until you click Promote on the job’s page, which opens next.',
+  revertHasCanariesHint:
+    'The current version keeps serving until you click Promote on the job’s page, which opens next.',
   promoteTitle: (name: string, version: number): string => `Promote version ${version} of ${name}?`,
   promoteImpact: (canaries: number, rest: number): string =>
     `${pluralize(canaries, 'canary is', 'canaries are')} healthy. ${pluralize(rest, 'older allocation')} will be replaced.`,

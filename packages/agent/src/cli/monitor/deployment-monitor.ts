@@ -1,7 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
 // Monitors a deployment until it finishes or needs manual promotion.
 
-import { type AllocListStub, type Deployment, type Evaluation, lacksHealthyCanaries, routes, unlessStatus } from '@serai/api';
+import {
+  type AllocListStub,
+  type Deployment,
+  type Evaluation,
+  lacksHealthyCanaries,
+  routes,
+  unlessStatus,
+} from '@serai/api';
 import { isPromotable } from '#model';
 import type { CommandContext } from '../command.ts';
 import type { Api } from '../connection/api.ts';

@@ -47,5 +47,8 @@ test('log fields are redacted, including errors and those of child loggers', () 
 test('a short word stays inside a longer one, but not by itself, after a flag or beside another secret', () => {
   const redactor = redactorOf('crash', 'blue', 'swordfish');
   assert.equal(redactor.text('worker crashed 9 times'), 'worker crashed 9 times');
-  assert.equal(redactor.text('crash -pcrash crashblue crash9 myswordfish'), '[redacted] -p[redacted] [redacted] [redacted]9 my[redacted]');
+  assert.equal(
+    redactor.text('crash -pcrash crashblue crash9 myswordfish'),
+    '[redacted] -p[redacted] [redacted] [redacted]9 my[redacted]',
+  );
 });

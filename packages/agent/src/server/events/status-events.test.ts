@@ -15,11 +15,16 @@ test("a project's operation has events, only for those who name the topic and ma
     return (): string[] => {
       const found: string[] = [];
       for (let next = subscription.take(); next; next = subscription.take())
-        for (const event of next.events) if (event.topic === 'Operation') found.push(JSON.stringify(event.payload()));
+        for (const event of next.events)
+          if (event.topic === 'Operation') found.push(JSON.stringify(event.payload()));
       return found;
     };
   };
-  const [named, all, other] = [follow({ Operation: ['shop'] }), follow({ '*': ['*'] }), follow({ Operation: ['*'] }, 'prod')];
+  const [named, all, other] = [
+    follow({ Operation: ['shop'] }),
+    follow({ '*': ['*'] }),
+    follow({ Operation: ['*'] }, 'prod'),
+  ];
   await project.ends(project.submit(mockProjectJob('one'), 'a'));
   assert.match(named().at(-1) ?? '', /"Kind":"project-release","Status":"succeeded"/);
   assert.deepEqual([all(), other()], [[], []]);

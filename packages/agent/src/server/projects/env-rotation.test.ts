@@ -306,7 +306,10 @@ test('a value that .env has copied into another is only set together with that',
 });
 
 test('a word that is only part of another value is no copy, and a real match can be declared unrelated', async (t) => {
-  const { cluster, project, up, set, reads } = await start(t, 'DB=production\nBUCKET=production-uploads\nA=staging\nB=staging');
+  const { cluster, project, up, set, reads } = await start(
+    t,
+    'DB=production\nBUCKET=production-uploads\nA=staging\nB=staging',
+  );
   await up({ web: { environment: ['A', 'B', 'BUCKET', 'DB'] } });
   await set({ DB: 'shop' });
   await assert.rejects(set({ A: 'other' }), /is also in B/);
@@ -328,7 +331,10 @@ test('the latest edit is undone, to an earlier edit or to the files', async (t) 
   assert.deepEqual((await current()).UndoNames?.toSorted(), ['MODE', 'PW']);
   await undo(2);
   await reads('fast', 'u:first@db');
-  assert.deepEqual((await project.get()).EnvNames?.map(({ IsEdited }) => IsEdited), [false, false]);
+  assert.deepEqual(
+    (await project.get()).EnvNames?.map(({ IsEdited }) => IsEdited),
+    [false, false],
+  );
 
   await set({ PW: 'third' });
   await set({ PW: 'fourth' });

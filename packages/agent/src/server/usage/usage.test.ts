@@ -56,7 +56,12 @@ test('usage is summed over nodes, an unresponsive node is reported, and a node r
         Points: [Time, Time + 1, Time + 7200].map((at) => make(UsagePoint, { Time: at, CPU: 10 })),
         Rows: allocs.map(({ ID }) => make(UsageRow, { ID, CPU: 10, Restarts: 1 })),
         // The second is from a purged job of the same name.
-        Ended: [CreateIndex, CreateIndex - 1].map((CreateIndex) => ({ Namespace: 'default', JobID: 'web', CreateIndex, Restarts: 15 })),
+        Ended: [CreateIndex, CreateIndex - 1].map((CreateIndex) => ({
+          Namespace: 'default',
+          JobID: 'web',
+          CreateIndex,
+          Restarts: 15,
+        })),
       });
     });
     const caller = cluster.server.localCaller({ reverse: client });

@@ -85,8 +85,8 @@ export async function startProvider(
     const { refuses, hangsAt } = options.faults ?? {};
     if (hangsAt && incoming.url?.startsWith(hangsAt)) return;
     const result = refuses
- ? { error: 'access_denied', error_description: 'Your account is disabled' }
- : { login: { accountId: 'anna' }, consent: {} };
+      ? { error: 'access_denied', error_description: 'Your account is disabled' }
+      : { login: { accountId: 'anna' }, consent: {} };
     const basic = /^Basic (.+)/.exec(incoming.headers.authorization ?? '')?.[1];
     if (options.isLikeGoogle && basic && atob(basic) !== `${client.id}:${client.secret}`)
       response.writeHead(401, { 'content-type': 'application/json' }).end('{"error":"invalid_client"}');

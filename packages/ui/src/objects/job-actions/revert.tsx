@@ -75,7 +75,11 @@ export function RevertJob({ job, version, onClose }: RevertProps): JSX.Element {
       run={revert}
       onClose={onClose}
     >
-      {hasCanaries && <Notice tone="warn" title={strings.revertHasCanaries}>{strings.revertHasCanariesHint}</Notice>}
+      {hasCanaries && (
+        <Notice tone="warn" title={strings.revertHasCanaries}>
+          {strings.revertHasCanariesHint}
+        </Notice>
+      )}
       {newest && <p>{strings.revertHint(newest.Version + 1)}</p>}
       {error !== undefined && <ProblemNotice error={error} />}
       {diff ? <JobDiffView diff={diff} /> : error === undefined && diffs.first && <Loading />}

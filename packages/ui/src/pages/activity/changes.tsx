@@ -50,7 +50,11 @@ export function Page({ query }: PageProps): JSX.Element {
           options={Object.entries(strings.durations).map(([key, text]) => ({ value: key, text }))}
           onChange={(next) => setQuery({ since: next, after: '' })}
         />
-        {job && <Button small icon="close" onClick={() => setQuery({ job: '', namespace: '', after: '' })}>{job}</Button>}
+        {job && (
+          <Button small icon="close" onClick={() => setQuery({ job: '', namespace: '', after: '' })}>
+            {job}
+          </Button>
+        )}
       </div>
       {value === undefined &&
         (error === undefined ? <Loading lines={8} /> : <ProblemNotice error={error} retry={retry} whole />)}

@@ -82,10 +82,12 @@ export function Page({ params, query }: PageProps): JSX.Element {
         }
         actions={
           result.value && (
-            <>{result.value.Status === 'stopped' && <Start app={result.value} />}
-            <LinkButton icon="jobs" href={linkTo.job(name)}>
-              {strings.job}
-            </LinkButton></>
+            <>
+              {result.value.Status === 'stopped' && <Start app={result.value} />}
+              <LinkButton icon="jobs" href={linkTo.job(name)}>
+                {strings.job}
+              </LinkButton>
+            </>
           )
         }
       >

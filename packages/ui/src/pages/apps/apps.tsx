@@ -41,7 +41,9 @@ export function Page({ query }: PageProps): JSX.Element {
         actions={
           <IfPermitted anyOf={['submit-job on any namespace', 'register-job on any namespace']}>
             <LinkButton href={to('jobs/run')}>{strings.paste}</LinkButton>
-            <LinkButton icon="plus" href={to('deploy')}>{pageTitles.newApp}</LinkButton>
+            <LinkButton icon="plus" href={to('deploy')}>
+              {pageTitles.newApp}
+            </LinkButton>
           </IfPermitted>
         }
       />

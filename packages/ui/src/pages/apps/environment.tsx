@@ -17,14 +17,14 @@ import { client, GuardedButton, useClusterActions } from '../../app/index.ts';
 import {
   Badge,
   Button,
+  Checkbox,
   type Column,
   ConfirmDialog,
-  EmptyState,
-  ValueField,
-  Checkbox,
   capitalize,
+  EmptyState,
   Section,
   Table,
+  ValueField,
 } from '../../design/index.ts';
 import { statusBadge } from '../../objects/index.ts';
 import { appStrings, environmentStrings as strings } from '../../strings/apps.ts';
@@ -102,13 +102,16 @@ export function Environment({ app }: AppProps): JSX.Element {
       end: true,
       cell: (item) =>
         item.State !== 'fixed' && (
-          <div class="service-actions">{item.IsEdited && !item.Key && <ResetName app={app} item={item} />}<GuardedButton
-            small
-            icon="edit"
-            permission={`variable.put on ${variable}`}
-            label={strings.edit(item.Key ?? item.Name)}
-            onClick={() => setEdited(item)}
-          /></div>
+          <div class="service-actions">
+            {item.IsEdited && !item.Key && <ResetName app={app} item={item} />}
+            <GuardedButton
+              small
+              icon="edit"
+              permission={`variable.put on ${variable}`}
+              label={strings.edit(item.Key ?? item.Name)}
+              onClick={() => setEdited(item)}
+            />
+          </div>
         ),
     },
   ];
@@ -162,12 +165,14 @@ function EditItem({
   const save = async (): Promise<void> => {
     if (item.Key) return await writeItem(app, item.Key, value ?? '');
     const body = { Items: { [item.Name]: value ?? '' }, Unset: [], IgnoreCopies: isUnrelated === true };
-    await client().value(routes.project.env, { ...appRouteInput(app), body }).catch((cause: unknown) => {
-      if (!hasApiReason(cause, 'value-copied')) throw cause;
-      setUnrelated(false);
-      // The advice after the colon is for the CLI.
-      throw new Error(strings.copied(capitalize((cause as ApiError).text.split(':', 1)[0] ?? '')));
-    });
+    await client()
+      .value(routes.project.env, { ...appRouteInput(app), body })
+      .catch((cause: unknown) => {
+        if (!hasApiReason(cause, 'value-copied')) throw cause;
+        setUnrelated(false);
+        // The advice after the colon is for the CLI.
+        throw new Error(strings.copied(capitalize((cause as ApiError).text.split(':', 1)[0] ?? '')));
+      });
   };
   const impact =
     app.Status === 'stopped' ? strings.stoppedImpact : strings.impact(item.Services?.join(', ') ?? '');
@@ -181,7 +186,9 @@ function EditItem({
     >
       <ValueField label={strings.newValue} value={value ?? ''} onChange={setValue} />
       <p>{item.State === 'unused' ? strings.unusedImpact : impact}</p>
-      {isUnrelated !== undefined && <Checkbox label={strings.unrelated} checked={isUnrelated} onChange={setUnrelated} />}
+      {isUnrelated !== undefined && (
+        <Checkbox label={strings.unrelated} checked={isUnrelated} onChange={setUnrelated} />
+      )}
     </ConfirmDialog>
   );
 }
@@ -194,7 +201,13 @@ function ResetName({ app, item: { Name } }: AppProps & { readonly item: Row }): 
   const reset = (): Promise<unknown> => client().value(routes.project.env, { ...appRouteInput(app), body });
   return (
     <>
-      <GuardedButton small icon="revert" permission={`variable.put on ${variableOf(app)}`} label={strings.reset(Name)} onClick={() => setAsking(true)} />
+      <GuardedButton
+        small
+        icon="revert"
+        permission={`variable.put on ${variableOf(app)}`}
+        label={strings.reset(Name)}
+        onClick={() => setAsking(true)}
+      />
       {isAsking && (
         <ConfirmDialog
           title={strings.resetTitle(Name, inNamespace(app.ID, app.Namespace))}

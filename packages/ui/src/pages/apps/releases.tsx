@@ -21,16 +21,19 @@ interface ReleasesProps extends AppProps {
 export function Releases({ app, operations, count }: ReleasesProps): JSX.Element {
   const { shown, more } = useClipped(app.Releases ?? [], count ?? Infinity);
   return (
-    <><ul class="versions">
-      {shown.map((release) => (
-        <ReleaseLine
-          key={release.Number}
-          app={app}
-          release={release}
-          operation={operations.find(({ ID }) => ID === release.OperationID)}
-        />
-      ))}
-    </ul>{more}</>
+    <>
+      <ul class="versions">
+        {shown.map((release) => (
+          <ReleaseLine
+            key={release.Number}
+            app={app}
+            release={release}
+            operation={operations.find(({ ID }) => ID === release.OperationID)}
+          />
+        ))}
+      </ul>
+      {more}
+    </>
   );
 }
 

@@ -36,15 +36,17 @@ export function ServiceButtons({
         <>
           <Shell app={app} service={service} />
           {service.IsStopped && <Start app={app} service={Name} />}
-          {service.Status !== 'stopped' && <GuardedButton
-            small
-            icon="restart"
-            permission={`project.control on namespace ${app.Namespace}`}
-            label={strings.restartService(Name)}
-            onClick={() => onOpen({ kind: 'restart', service })}
-          >
-            <span class="if-wide">{strings.restart}</span>
-          </GuardedButton>}
+          {service.Status !== 'stopped' && (
+            <GuardedButton
+              small
+              icon="restart"
+              permission={`project.control on namespace ${app.Namespace}`}
+              label={strings.restartService(Name)}
+              onClick={() => onOpen({ kind: 'restart', service })}
+            >
+              <span class="if-wide">{strings.restart}</span>
+            </GuardedButton>
+          )}
           <GuardedButton
             small
             icon="scale"
@@ -65,7 +67,8 @@ export function ServiceButtons({
 export function Start({ app, service }: AppProps & { readonly service?: string }): JSX.Element {
   const { act } = useClusterActions();
   const body = { Action: 'start', Services: service ? [service] : [], Resume: true };
-  const start = (): Promise<unknown> => client().value(routes.project.control, { ...appRouteInput(app), body });
+  const start = (): Promise<unknown> =>
+    client().value(routes.project.control, { ...appRouteInput(app), body });
   return (
     <GuardedButton
       {...(service ? { small: true, label: strings.startService(service) } : { kind: 'main' })}

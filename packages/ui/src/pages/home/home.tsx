@@ -33,7 +33,12 @@ type JobCounts = ResponseOf<typeof routes.overview.jobs>;
 /** The overview page: cluster health in one sentence, then the issues by severity, each with its fix. */
 export function Page({ query }: PageProps): JSX.Element {
   const perPage = Number(query.get('issues'));
-  const { value: attention, error, retry, first } = useLive(routes.overview.attention, perPage > 0 ? { options: { perPage } } : {});
+  const {
+    value: attention,
+    error,
+    retry,
+    first,
+  } = useLive(routes.overview.attention, perPage > 0 ? { options: { perPage } } : {});
   const total = Object.values(attention?.Totals ?? {}).reduce((sum, count) => sum + count, 0);
   const soon = total > 0 && total === (attention?.Totals?.['low'] ?? 0);
   const jobs = useLive(routes.overview.jobs, { options: { namespace: '*', perPage: 1 } });
@@ -75,7 +80,14 @@ function Items({ attention, total }: { readonly attention: Attention; readonly t
           <AttentionRow key={`${item.Kind} ${item.Namespace} ${item.ID} ${item.What}`} item={item} />
         ))}
       </ul>
-      {total > items.length && <p class="muted">{strings.more(total - items.length)}{' '}<Button small onClick={() => setQuery({ issues: String(2 * items.length) })}>{strings.showMore}</Button></p>}
+      {total > items.length && (
+        <p class="muted">
+          {strings.more(total - items.length)}{' '}
+          <Button small onClick={() => setQuery({ issues: String(2 * items.length) })}>
+            {strings.showMore}
+          </Button>
+        </p>
+      )}
     </>
   );
 }

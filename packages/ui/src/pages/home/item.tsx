@@ -84,7 +84,10 @@ function NextStep({ item }: { readonly item: AttentionItem }): JSX.Element | nul
   const permission = `submit-job on namespace ${job.Namespace}`;
   const close = (): void => setOpen(false);
   const dismiss = (): Promise<unknown> =>
-    client().value(routes.operation.resolve, { params: { id: item.ID }, options: { namespace: job.Namespace } });
+    client().value(routes.operation.resolve, {
+      params: { id: item.ID },
+      options: { namespace: job.Namespace },
+    });
   switch (item.Kind) {
     case 'job-incomplete':
     case 'evaluation-failed':

@@ -35,7 +35,9 @@ const levels = Object.entries(strings.levels).map(([value, text]) => ({ value, t
 
 /** The page to create, edit and test a Sentinel policy. */
 export function Page({ params: { name } }: PageProps): JSX.Element {
-  const result = useLive(routes.sentinel.get, name === undefined ? undefined : { params: { name } }, { everyMs: 10_000 });
+  const result = useLive(routes.sentinel.get, name === undefined ? undefined : { params: { name } }, {
+    everyMs: 10_000,
+  });
   useTitle(name ?? strings.create, strings.title);
   return (
     <Editing

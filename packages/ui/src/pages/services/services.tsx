@@ -63,10 +63,10 @@ export function Page({ query }: PageProps): JSX.Element {
 }
 
 function All({ namespace, find }: { readonly namespace: string; readonly find: string }): JSX.Element {
-  const ofJobs = useLive(
-    routes.services.list,
-    { query: { provider: 'all', health: true, declared: true }, options: { namespace: namespace || '*' } },
-  );
+  const ofJobs = useLive(routes.services.list, {
+    query: { provider: 'all', health: true, declared: true },
+    options: { namespace: namespace || '*' },
+  });
   const outside = useLive(routes.catalog.services, namespace === '' ? {} : undefined, { everyMs });
   // Most tokens can't read the catalog.
   const isUnavailable = outside.error instanceof ApiError && outside.error.status === 403;
@@ -115,10 +115,11 @@ function All({ namespace, find }: { readonly namespace: string; readonly find: s
 }
 
 function OfJobs({ name, namespace }: { readonly name: string; readonly namespace: string }): JSX.Element {
-  const result = useLive(
-    routes.services.get,
-    { params: { name }, query: { provider: 'all', health: true }, options: { namespace } },
-  );
+  const result = useLive(routes.services.get, {
+    params: { name },
+    query: { provider: 'all', health: true },
+    options: { namespace },
+  });
   return <Loaded result={result}>{(instances) => <ServiceInstances instances={instances ?? []} />}</Loaded>;
 }
 

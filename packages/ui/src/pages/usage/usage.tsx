@@ -89,8 +89,16 @@ export function Page({ query }: PageProps): JSX.Element {
         />
       )}
       {value && value.Total > rows.length && (
-        <p class="muted">{strings.firstRows(rows.length, value.Total)}{' '}
-{limit < maxRows ? <Button small onClick={() => setQuery({ rows: String(limit + rowsPerPage) })}>{strings.more}</Button> : strings.sortForRest}</p>
+        <p class="muted">
+          {strings.firstRows(rows.length, value.Total)}{' '}
+          {limit < maxRows ? (
+            <Button small onClick={() => setQuery({ rows: String(limit + rowsPerPage) })}>
+              {strings.more}
+            </Button>
+          ) : (
+            strings.sortForRest
+          )}
+        </p>
       )}
     </>
   );

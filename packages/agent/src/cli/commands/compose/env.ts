@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { type Project, type ProjectEnvName, routes, unlessStatus, envFileLine } from '@serai/api';
+import { envFileLine, type Project, type ProjectEnvName, routes, unlessStatus } from '@serai/api';
 import { AppError, UsageError } from '#base';
 import { parseEnvFile } from '#compose';
 import { isEnvFileName, maxProjectEnvironmentBytes } from '#model';

@@ -18,7 +18,20 @@ import { assertAccessible, open, signedInContext, type UiCheck, type UiFixture, 
 import { submit } from '../sample-jobs.ts';
 import { api, fill, press, read, request, sees } from './tenants.ts';
 
-const shot = async (page: Page, name: string) => { if (!process.env['SHOTS']) return; const v = page.viewportSize()!; for (const [n, view, colorScheme] of [['pd', phone, 'dark'], ['dl', {width:1200,height:750}, 'light']] as const) { await page.setViewportSize(view); await page.emulateMedia({ colorScheme }); await page.waitForTimeout(300); await page.screenshot({ path: `/tmp/forms-shots/${name}-${n}.png` }); } await page.setViewportSize(v); }; // SHOT
+const shot = async (page: Page, name: string) => {
+  if (!process.env['SHOTS']) return;
+  const v = page.viewportSize()!;
+  for (const [n, view, colorScheme] of [
+    ['pd', phone, 'dark'],
+    ['dl', { width: 1200, height: 750 }, 'light'],
+  ] as const) {
+    await page.setViewportSize(view);
+    await page.emulateMedia({ colorScheme });
+    await page.waitForTimeout(300);
+    await page.screenshot({ path: `/tmp/forms-shots/${name}-${n}.png` });
+  }
+  await page.setViewportSize(v);
+}; // SHOT
 const write = (stage: UiFixture, path: string, body: object): Promise<unknown> =>
   put(api(stage, path), body, stage.admin);
 const remove = (stage: UiFixture, path: string): Promise<Response> =>
@@ -229,7 +242,8 @@ export const formChecks: readonly UiCheck[] = [
         async (each) => (await request(stage, 'nodes', each)).status,
       );
       assert.deepEqual(await Promise.all(statuses), [200, 403, 200]);
-      await page.keyboard.press('Escape'); await shot(page, 'tokens'); // SHOT
+      await page.keyboard.press('Escape');
+      await shot(page, 'tokens'); // SHOT
     },
   },
   {
@@ -238,15 +252,24 @@ export const formChecks: readonly UiCheck[] = [
     run: async (stage) => {
       const RequestedCapabilities = [{ AccessMode: 'single-node-writer', AttachmentMode: 'file-system' }];
       const Volume = { Name: 'doomed', Namespace: 'default', PluginID: 'mkdir', RequestedCapabilities };
-      const made = await put<{ Volume: { ID: string } }>(api(stage, 'volume/host/create'), { Volume }, stage.admin);
+      const made = await put<{ Volume: { ID: string } }>(
+        api(stage, 'volume/host/create'),
+        { Volume },
+        stage.admin,
+      );
       await using opened = await open(stage, `storage/volumes/host/${made.Volume.ID}@default`);
       const { page } = opened;
       await press(page, 'Delete');
-      await sees(page, /^This deletes volume doomed in namespace default on node \w+\. Its data is permanently/);
+      await sees(
+        page,
+        /^This deletes volume doomed in namespace default on node \w+\. Its data is permanently/,
+      );
       await sees(page, 'It has no backup');
       await shot(page, 'volume'); // SHOT
       const shown = await page.getByRole('dialog').locator('p').allTextContents();
-      const { stderr } = await stage.agent.serai('volume delete doomed', { env: { NOMAD_TOKEN: stage.admin } });
+      const { stderr } = await stage.agent.serai('volume delete doomed', {
+        env: { NOMAD_TOKEN: stage.admin },
+      });
       assert.equal(stderr.replace(/\s+/g, ' ').trim(), shown.join(' '));
     },
   },
@@ -262,10 +285,18 @@ export const formChecks: readonly UiCheck[] = [
       });
       const overview = make(BackupOverview, { Configured: true, Sources: [source] });
       const Findings = Array.from({ length: 9 }, (_, at) =>
-        make(PostureFinding, { Check: 'c', Severity: 'high', What: 'it is open', Where: `job ${at}`, Fix: `fix ${at}` }),
+        make(PostureFinding, {
+          Check: 'c',
+          Severity: 'high',
+          What: 'it is open',
+          Where: `job ${at}`,
+          Fix: `fix ${at}`,
+        }),
       );
       await page.route(/\/v1\/backups?\?/, (route) => route.fulfill({ json: overview }));
-      await page.route(/\/v1\/operator\/posture/, (route) => route.fulfill({ json: make(PostureReport, { Findings }) }));
+      await page.route(/\/v1\/operator\/posture/, (route) =>
+        route.fulfill({ json: make(PostureReport, { Findings }) }),
+      );
       await page.goto('/ui/backups');
       await press(page, 'Restore');
       await fill(page, 'Restore as', 'copy');
@@ -284,7 +315,9 @@ export const formChecks: readonly UiCheck[] = [
       await write(stage, 'var/forms/audited', { Items: { a: 'b' } });
       await visit(page, 'audit?find=forms/audited');
       await page.getByText('default/forms/audited').filter({ visible: true }).first().waitFor();
-      await visit(page, 'audit'); await page.waitForTimeout(1000); await shot(page, 'audit'); // SHOT
+      await visit(page, 'audit');
+      await page.waitForTimeout(1000);
+      await shot(page, 'audit'); // SHOT
     },
   },
   {

@@ -49,7 +49,10 @@ export const verdictChecks: readonly UiCheck[] = [
       const { code, stderr } = await stage.agent.serai(`node drain -enable ${node?.ID}`, { env });
       assert.equal(code, 1);
       for (const line of [/This node is the only server.*/, /job many \(default\), group g8: .*/])
-        await dialog.getByText(line.exec(stderr)?.[0] ?? assert.fail(stderr)).first().waitFor();
+        await dialog
+          .getByText(line.exec(stderr)?.[0] ?? assert.fail(stderr))
+          .first()
+          .waitFor();
       assert.doesNotMatch(await dialog.innerText(), /migrat/);
 
       await dialog.getByText('1 allocation will stop').waitFor();
@@ -105,7 +108,10 @@ export const verdictChecks: readonly UiCheck[] = [
       type Changes = { Kind: string }[];
       const path = 'operator/changes?kind=job&per_page=2';
       const first = await request(stage, path);
-      assert.deepEqual(((await first.json()) as Changes).map(({ Kind }) => Kind), ['job', 'job']);
+      assert.deepEqual(
+        ((await first.json()) as Changes).map(({ Kind }) => Kind),
+        ['job', 'job'],
+      );
       const token = first.headers.get('x-nomad-nexttoken');
       assert.equal(token, '2');
       assert.equal((await read<Changes>(stage, `${path}&next_token=${token}`)).length, 2);

@@ -110,7 +110,8 @@ function Newest(props: {
   const failed = current.find(({ ClientStatus }) => ClientStatus === 'failed');
   const troubled = failed ?? current.find((alloc) => allocationState(alloc).tone === 'bad');
   const isBatch = value[0]?.JobType?.endsWith('batch') === true;
-  const completed = isBatch && !troubled ? value.find(({ ClientStatus }) => ClientStatus === 'complete') : undefined;
+  const completed =
+    isBatch && !troubled ? value.find(({ ClientStatus }) => ClientStatus === 'complete') : undefined;
   return (
     <Section
       title={title}

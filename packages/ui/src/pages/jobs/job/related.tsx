@@ -13,10 +13,10 @@ import type { JobTabProps } from './view.ts';
 
 /** Lists the service instances of a job with their health checks. */
 export function JobServices({ job }: JobTabProps): JSX.Element {
-  const result = useLive(
-    routes.services.ofJob,
-    { ...jobRouteInput(job), query: { provider: 'all', health: true } },
-  );
+  const result = useLive(routes.services.ofJob, {
+    ...jobRouteInput(job),
+    query: { provider: 'all', health: true },
+  });
   return (
     <Loaded result={result}>{(instances) => <ServiceInstances instances={instances ?? []} named />}</Loaded>
   );

@@ -58,7 +58,12 @@ function Targets({ job, action }: { readonly job: Job; readonly action: JobActio
         <div class="row">
           {running.length === 0 && <span class="muted">{strings.notRunning}</span>}
           {shown.map(({ ID }) => (
-            <LinkButton key={ID} small icon="terminal" href={linkTo.allocation(ID, 'terminal', { task, actions: 'true' })}>
+            <LinkButton
+              key={ID}
+              small
+              icon="terminal"
+              href={linkTo.allocation(ID, 'terminal', { task, actions: 'true' })}
+            >
               {shortId(ID)}
             </LinkButton>
           ))}

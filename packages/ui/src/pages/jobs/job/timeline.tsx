@@ -5,7 +5,15 @@ import { type Change, type Job, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { GuardedButton, to } from '../../../app/index.ts';
-import { capitalize, nowMs, parseTimestamp, Section, StatusIcon, Time, useClipped } from '../../../design/index.ts';
+import {
+  capitalize,
+  nowMs,
+  parseTimestamp,
+  Section,
+  StatusIcon,
+  Time,
+  useClipped,
+} from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
 import { changeTone, RevertJob } from '../../../objects/index.ts';
 import { homeStrings } from '../../../strings/home.ts';
@@ -50,7 +58,12 @@ export function Timeline({ job }: { readonly job: Job }): JSX.Element | null {
           <Line key={`${change.Time} ${change.Operation} ${change.What}`} change={change} />
         ))}
       </ul>
-      {more ?? (nextToken && <a href={to('changes', { job: job.ID, namespace: job.Namespace, since: '2160h' })}>{homeStrings.allChanges}</a>)}
+      {more ??
+        (nextToken && (
+          <a href={to('changes', { job: job.ID, namespace: job.Namespace, since: '2160h' })}>
+            {homeStrings.allChanges}
+          </a>
+        ))}
       {reverting && <RevertJob job={job} onClose={() => setReverting(false)} />}
     </Section>
   );

@@ -1,7 +1,15 @@
 // SPDX-License-Identifier: MPL-2.0
 // The impact preview of the drain dialog.
 
-import { type DrainWarning, type Impact, interruptionWarnings, routes, soleRoleWarnings, strandedWarnings, weakenedWarnings } from '@serai/api';
+import {
+  type DrainWarning,
+  type Impact,
+  interruptionWarnings,
+  routes,
+  soleRoleWarnings,
+  strandedWarnings,
+  weakenedWarnings,
+} from '@serai/api';
 import type { JSX } from 'preact';
 import { ProblemNotice } from '../../../app/index.ts';
 import { Notice, StatusIcon, type Tone, useClipped } from '../../../design/index.ts';
@@ -40,7 +48,9 @@ export function ImpactView({ node, deadline, keepsSystem }: DrainProps): JSX.Ele
     <div class="impact">
       {allocations.length + impact.Hidden === 0 && <p>{strings.nothing}</p>}
       <ul class="impact-counts">{countsOf(impact)}</ul>
-      {warnings.map((warning) => <Warning key={warning.title} warning={warning} />)}
+      {warnings.map((warning) => (
+        <Warning key={warning.title} warning={warning} />
+      ))}
       {gaps.length > 0 && (
         <Notice tone="warn" title={strings.unavailable}>
           {[...new Set(gaps.map(({ Name, Namespace }) => `${Name} (${Namespace})`))].join(', ')}
@@ -50,12 +60,18 @@ export function ImpactView({ node, deadline, keepsSystem }: DrainProps): JSX.Ele
   );
 }
 
-function Warning({ warning: { title, groups, needsVolumes } }: { readonly warning: DrainWarning }): JSX.Element {
+function Warning({
+  warning: { title, groups, needsVolumes },
+}: {
+  readonly warning: DrainWarning;
+}): JSX.Element {
   const { shown, more } = useClipped(groups, maxNamed);
   return (
     <Notice tone="warn" title={title}>
       {shown.map((line) => (
-        <p key={line} class="long">{line}</p>
+        <p key={line} class="long">
+          {line}
+        </p>
       ))}
       {more}
       {needsVolumes && <p>{strings.moveVolumes}</p>}

@@ -20,11 +20,9 @@ test("a project's operation has events, only for those who name the topic and ma
       return found;
     };
   };
-  const [named, all, other] = [
-    follow({ Operation: ['shop'] }),
-    follow({ '*': ['*'] }),
-    follow({ Operation: ['*'] }, 'prod'),
-  ];
+  const named = follow({ Operation: ['shop'] });
+  const all = follow({ '*': ['*'] });
+  const other = follow({ Operation: ['*'] }, 'prod');
   await project.ends(project.submit(mockProjectJob('one'), 'a'));
   assert.match(named().at(-1) ?? '', /"Kind":"project-release","Status":"succeeded"/);
   assert.deepEqual([all(), other()], [[], []]);

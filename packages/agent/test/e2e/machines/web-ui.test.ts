@@ -97,7 +97,7 @@ const sees = (page: Page, text: string | RegExp): Promise<void> =>
     .getByText(text)
     .first()
     .waitFor()
-    .catch(async () => assert.fail(`no ${text} in:\n${await page.locator('body').innerText()}`));
+    .catch(async () => assert.fail(`no ${text} in:\n${await page.locator('body').textContent()}`));
 const confirm = (page: Page, name: string): Promise<void> => press(page.getByRole('dialog'), name);
 
 /** The cluster, and a page each for a deployer and an administrator. */

@@ -53,7 +53,7 @@ export const verdictChecks: readonly UiCheck[] = [
           .getByText(line.exec(stderr)?.[0] ?? assert.fail(stderr))
           .first()
           .waitFor();
-      assert.doesNotMatch(await dialog.innerText(), /migrat/);
+      assert.equal(await dialog.getByText(/migrat/).count(), 0);
 
       await dialog.getByText('1 allocation will stop').waitFor();
       await dialog.getByLabel('Leave system jobs running').check();

@@ -68,7 +68,8 @@ export const nodePageStrings = {
   drain: 'Drain',
   drainTitle: (name: string): string => `Drain ${name}?`,
   drainAction: 'Drain node',
-  drainHint: 'The node accepts no new allocations, and those that it has leave it, a few at a time.',
+  drainHint:
+    'The node accepts no new allocations. Its current ones stop, a few at a time, and move if another node can run them.',
   drained: (name: string): string => `Draining ${name}`,
   deadline: 'Stop remaining allocations',
   deadlines: {

@@ -57,7 +57,10 @@ export class AlertSources {
   /** Returns the current alerts by key. */
   current(state: StateSnapshot): ReadonlyMap<string, Alert> {
     const nowMs = this.#context.clock.nowMs();
-    const active = this.#issues.all(state).filter((issue) => isIssueActive(issue, nowMs));
+    const active = this.#issues
+      .all(state)
+      .filter((issue) => isIssueActive(issue, nowMs))
+      .map((issue) => (issue.alertSeverity ? { ...issue, severity: issue.alertSeverity } : issue));
     const issues = oneIssuePerMachine(state, active);
     const partOf = servicePart(issues);
     const distinct = [...Map.groupBy(issues, (issue) => alertKey(issue) + partOf(issue))].flatMap(

@@ -268,7 +268,7 @@ async function loseServers(scene: Scene): Promise<void> {
     .waitFor({ state: 'detached' });
 
   // The leader, unless the browser talks to it.
-  const leader = await machines.shell('serai operator api /v1/status/leader');
+  const leader = await machines.shell('serai operator api /v1/status/leader </dev/null');
   const others = machines.nodes.slice(1);
   const lost = others.find(({ address }) => leader.includes(`${address}:`)) ?? others[0] ?? assert.fail();
   await visit(admin, 'servers');

@@ -47,6 +47,8 @@ export interface Issue {
   readonly goneMs?: number;
   /** No notification is sent before this time, because the problem often ends by itself or is being handled. */
   readonly notifyFromMs?: number;
+  /** The severity of its notification, if that is lower. */
+  readonly alertSeverity?: Issue['severity'];
   /** Computes expensive details, only for issues that are displayed. */
   readonly detail?: (state: DetailSource) => Partial<Pick<Issue, 'why' | 'next' | 'command'>>;
 }

@@ -122,10 +122,10 @@ const isScaledToZero = (group: TaskGroup): boolean =>
 const idleOutage = (job: Job, route: IngressRoute): Omit<Issue, 'kind' | 'what'> => ({
   ...jobIssueSubject(job),
   severity: job.TaskGroups?.some(({ Count }) => Count === 0) ? 'low' : 'high',
-  // Somebody has asked for it, so it needs attention, but no notification.
+  // Somebody has asked for it, so it is shown, but should not wake anybody.
   ...(groupsNamed(job, route.Service).every(isScaledToZero) && {
     severity: 'medium',
-    notifyFromMs: Infinity,
+    alertSeverity: 'low',
   }),
   why: 'it is scaled to zero, or has exited',
   next: `start it again, or stop the ${isProjectJob(job) ? 'project' : 'job'}`,

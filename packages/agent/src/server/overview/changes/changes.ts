@@ -299,6 +299,8 @@ function calls(state: StateReader, wanted: ChangesQuery): Change[] {
         error === '' &&
         Date.parse(Time) >= wanted.sinceMs &&
         !notChanges.test(Operation) &&
+        // A node removes the registrations of its stopped tasks without naming a service.
+        (JobID !== '' || partsOf(Operation)[0] !== 'service') &&
         (wanted.jobId === '' ? true : Operation.startsWith('job.') && isWanted(wanted, { Namespace, JobID })),
     )
     .map((call) => {

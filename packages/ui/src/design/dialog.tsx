@@ -138,6 +138,12 @@ export function ConfirmDialog(props: ConfirmProps): JSX.Element {
     ...Object.values(problems),
     typed.trim() === props.typed?.text ? undefined : props.typed?.label,
   ].find((reason) => reason !== undefined);
+  const alert = useRef<HTMLDivElement>(null);
+  useLayoutEffect(() => {
+    // A long dialog scrolls. The first alert is the error, or the conflict that explains it.
+    alert.current?.parentElement?.querySelector('[role=alert]')?.scrollIntoView({ block: 'center' });
+    if (props.disabledReason !== undefined) setFailure('');
+  }, [failure]);
   const run = async (): Promise<void> => {
     setBusy(true);
     setFailure('');
@@ -174,7 +180,11 @@ export function ConfirmDialog(props: ConfirmProps): JSX.Element {
       {isOutdated && <Notice tone="warn" title={strings.outdated} />}
       <FieldProblems.Provider value={report}>{props.children}</FieldProblems.Provider>
       {props.typed && <Field label={props.typed.label} value={typed} onChange={setTyped} />}
-      {failure !== '' && <Notice tone="bad" title={failure} />}
+      {failure !== '' && (
+        <div ref={alert}>
+          <Notice tone="bad" title={failure} />
+        </div>
+      )}
     </Dialog>
   );
 }

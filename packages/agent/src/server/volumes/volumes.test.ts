@@ -18,6 +18,7 @@ import {
   HostVolume_Get,
   HostVolume_List,
   HostVolume_Register,
+  hostVolumeLoss,
   type Job,
   Job_Plan,
   make,
@@ -37,6 +38,7 @@ import { connectionError, fromWireText, toWireText } from '#rpc';
 import { wasNotWritten } from '#state';
 import { type FakeNode, FakeRpc, mockJob, mockTaskGroup, TestCluster } from '#testing';
 import { preserveTrust } from '../operator/preserve-trust.ts';
+import { usageOf } from './volume-deletion.ts';
 
 /** Sets up nodes that create volumes and advertise the ones that they have created. */
 async function scene(t: TestContext, nodes = 2) {
@@ -230,6 +232,26 @@ test('an existing directory is registered at its host path', async (t) => {
   assert.equal(Volume?.HostPath, '/srv/data');
   await register();
   assert.equal(await stateOf(Volume?.ID ?? ''), 'ready');
+});
+
+test("a volume's usage counts its backups, and names its users only to those who may read their jobs", async (t) => {
+  const { cluster, create, register } = await scene(t, 1);
+  const volume = await create({});
+  await register();
+  await cluster.run(user('web', {}));
+  await cluster.server.context.writes.write('setup', (tx) =>
+    tx.put('backupSources', { ID: volume.ID, Backups: [{}, {}] } as never),
+  );
+  const { Usage } = await cluster.call(HostVolume_Get, { ID: volume.ID, WithUsage: true });
+  assert.equal(Usage?.Backups, 2);
+  assert.match(Usage?.Allocations?.map(({ Name }) => Name).join() ?? '', /^web\.\w+\[0\]$/);
+  assert.match(hostVolumeLoss({ ...volume, Usage }).join(' '), /permanently deleted\. Its 2 backups stay/);
+  const hidden = usageOf(cluster.state, volume, { has: () => false });
+  assert.deepEqual(
+    hidden.Allocations?.map(({ Name }) => Name),
+    [''],
+  );
+  assert.equal((await cluster.call(HostVolume_Get, { ID: volume.ID })).Usage, undefined);
 });
 
 test('a volume in use cannot be deleted, and one that its node fails to delete requires force', async (t) => {

@@ -220,7 +220,8 @@ export const formChecks: readonly UiCheck[] = [
       await using opened = await open(stage, 'access-control/tokens');
       const { page } = opened;
       await page.getByRole('table').waitFor();
-      const [one, other] = [await create(), await create()];
+      const one = await create();
+      const other = await create();
       await press(page, `Rotate twin (${one.AccessorID.slice(0, 8)})`);
       await shot(page, 'rotate'); // SHOT
       await press(page.getByRole('dialog'), 'Rotate');

@@ -84,7 +84,10 @@ function NextStep({ item }: { readonly item: AttentionItem }): JSX.Element | nul
   const permission = `submit-job on namespace ${job.Namespace}`;
   const close = (): void => setOpen(false);
   const dismiss = (): Promise<unknown> =>
-    client().value(routes.operation.resolve, { params: { id: item.ID }, options: { namespace: job.Namespace } });
+    client().value(routes.operation.resolve, {
+      params: { id: item.ID },
+      options: { namespace: job.Namespace },
+    });
   switch (item.Kind) {
     case 'job-incomplete':
     case 'evaluation-failed':
@@ -154,7 +157,8 @@ interface JobName {
 function Logs({ item }: { readonly item: AttentionItem }): JSX.Element {
   const { ID: job, Namespace: namespace, Service: service, IsProject } = item;
   const release = item.Kind === 'deployment-rolled-back' ? 'failed' : '';
-  const href = IsProject ? linkTo.app(item, 'logs', { service, release }) : to('logs', { job, namespace });
+  const live = IsProject ? linkTo.app(item, 'logs', { service, release }) : to('logs', { job, namespace });
+  const href = item.LastLines ? linkTo.lastLines(item, item.LastLines) : live;
   return (
     <IfPermitted anyOf={[`read-logs on namespace ${namespace}`, `read-fs on namespace ${namespace}`]}>
       <LinkButton small icon="logs" href={href}>

@@ -44,7 +44,6 @@ test('single sign-on says why it failed if the provider refuses or hangs, and wo
   faults.hangsAt = '/.well-known/';
   await press(page, button);
   await page.getByRole('button', { name: button, disabled: true }).waitFor();
-  console.log(await failure()); // SHOT
   assert.match(await failure(), /127\.0\.0\.1/);
 
   Object.assign(faults, { refuses: true, hangsAt: '' });
@@ -54,7 +53,6 @@ test('single sign-on says why it failed if the provider refuses or hangs, and wo
   Object.assign(faults, { refuses: false, hangsAt: '/token' });
   await press(page, button);
   await sees(page, 'Waiting for the identity provider');
-  console.log(await failure()); // SHOT
   assert.match(await failure(), /127\.0\.0\.1/);
   assert.match(page.url(), /\/ui\/jobs\?state=failing$/);
 

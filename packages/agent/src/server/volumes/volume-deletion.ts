@@ -153,7 +153,11 @@ async function cancelDeletion({ writes }: VolumeContext, volume: HostVolume): Pr
 }
 
 /** Returns what prevents a volume's deletion, and how many backups would outlast it. */
-export function usageOf(state: StateReader, volume: HostVolume, guard: AccessGuard): HostVolumeUsage {
+export function usageOf(
+  state: StateReader,
+  volume: HostVolume,
+  guard: Pick<AccessGuard, 'has'>,
+): HostVolumeUsage {
   const source = state.get('backupSources', volume.ID);
   return {
     Allocations: usersOf(state, volume)

@@ -127,8 +127,16 @@ function Connections({ edges }: { readonly edges: readonly MeshEdge[] }): JSX.El
         keyOf={({ Source, Destination }) => `${Source} ${Destination}`}
         empty={<p class="muted">{strings.noConnections}</p>}
         columns={[
-          { key: 'source', title: strings.source, cell: ({ Source }) => Source || strings.unknownSource },
-          { key: 'destination', title: strings.destination, cell: ({ Destination }) => Destination },
+          {
+            key: 'source',
+            title: strings.source,
+            cell: ({ Source }) => <span class="long">{Source || strings.unknownSource}</span>,
+          },
+          {
+            key: 'destination',
+            title: strings.destination,
+            cell: ({ Destination }) => <span class="long">{Destination}</span>,
+          },
           {
             key: 'state',
             title: strings.state,

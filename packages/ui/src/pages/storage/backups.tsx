@@ -109,7 +109,7 @@ const sourceColumns: readonly Column<BackupSource>[] = [
     title: strings.name,
     cell: ({ Name, Backups }) => (
       <>
-        <strong class="long">{Name}</strong>
+        <strong>{Name}</strong>
         <small class="muted if-narrow">
           <Time at={parseTimestamp(Backups?.[0]?.Time)} />
         </small>

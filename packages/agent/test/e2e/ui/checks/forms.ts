@@ -18,20 +18,6 @@ import { assertAccessible, open, signedInContext, type UiCheck, type UiFixture, 
 import { submit } from '../sample-jobs.ts';
 import { api, fill, press, read, request, sees } from './tenants.ts';
 
-const shot = async (page: Page, name: string) => {
-  if (!process.env['SHOTS']) return;
-  const v = page.viewportSize()!;
-  for (const [n, view, colorScheme] of [
-    ['pd', phone, 'dark'],
-    ['dl', { width: 1200, height: 750 }, 'light'],
-  ] as const) {
-    await page.setViewportSize(view);
-    await page.emulateMedia({ colorScheme });
-    await page.waitForTimeout(300);
-    await page.screenshot({ path: `/tmp/forms-shots/${name}-${n}.png` });
-  }
-  await page.setViewportSize(v);
-}; // SHOT
 const write = (stage: UiFixture, path: string, body: object): Promise<unknown> =>
   put(api(stage, path), body, stage.admin);
 const remove = (stage: UiFixture, path: string): Promise<Response> =>
@@ -48,6 +34,7 @@ async function seesConflict(page: Page, theirs: string, mine: string): Promise<v
 
 /** A job that no node runs, so that it only declares its service. */
 const unplaced = (id: string, service: string): string => `job "${id}" {
+  namespace = "meshed"
   constraint {
     attribute = "\${node.class}"
     value     = "none"
@@ -82,18 +69,21 @@ export const formChecks: readonly UiCheck[] = [
       await values.first().press('Control+End');
       await values.first().pressSequentially('c\nd');
       await sees(page, 'Has Windows line endings');
+      await page.getByRole('textbox', { name: 'Name' }).nth(2).fill('pasted');
+      await page.context().grantPermissions(['clipboard-write']);
+      await page.evaluate(`navigator.clipboard.writeText('x\\r\\ny\\n')`);
+      await values.nth(2).press('Control+v');
+      await sees(page, 'Ends with a line break');
       await values.nth(1).fill('new');
-      await shot(page, 'var'); // SHOT
       await values.nth(1).press('Enter');
       await sees(page, 'Saved forms/db');
-      assert.deepEqual(await items(), { file: 'a\r\nb\r\nc\r\nd', password: 'new' });
+      assert.deepEqual(await items(), { file: 'a\r\nb\r\nc\r\nd', password: 'new', pasted: 'x\r\ny\n' });
 
       await press(page, 'Edit');
       await values.nth(1).fill('mine');
       await write(stage, path, { Items: { password: 'theirs' } });
       await seesConflict(page, 'password = theirs', 'password = mine');
       await assertAccessible(page, 'a conflict');
-      await shot(page, 'varconflict'); // SHOT
       await press(page, 'Discard my draft');
       await page.getByRole('row', { name: 'password theirs' }).waitFor();
       await remove(stage, path);
@@ -113,7 +103,6 @@ export const formChecks: readonly UiCheck[] = [
       await fill(page, 'Description', 'mine');
       await write(stage, 'acl/policy/new', { ...policy, Rules: 'agent { policy = "read" }' });
       await seesConflict(page, 'agent {', 'node {');
-      await shot(page, 'policy'); // SHOT
       await remove(stage, 'acl/policy/new');
       await sees(page, 'Someone else deleted this');
       await press(page, 'Keep my draft');
@@ -159,7 +148,6 @@ export const formChecks: readonly UiCheck[] = [
       await write(stage, 'node/pool/forms', { Name: 'forms', Description: 'theirs', Meta: { team: 'a' } });
       await page.keyboard.press('Enter');
       await seesConflict(page, 'Description: theirs', 'Description: mine');
-      await shot(page, 'record'); // SHOT
       await press(page, 'Keep my draft');
       await press(page, 'Save');
       await page.getByRole('dialog').waitFor({ state: 'detached' });
@@ -184,7 +172,7 @@ export const formChecks: readonly UiCheck[] = [
     },
   },
   {
-    name: 'forms: a mesh connection that a job allows is denied, and allowed again and again',
+    name: 'forms: a mesh connection that a job allows is denied, allowed and denied again',
     beside: true,
     run: async (stage) => {
       const upstream = 'upstreams {\ndestination_name = "callee"\nlocal_bind_port = 9000\n}';
@@ -193,15 +181,16 @@ export const formChecks: readonly UiCheck[] = [
         caller: `connect {\nsidecar_service {\nproxy {\n${upstream}\n}\n}\n}`,
       };
       await write(stage, 'namespace/meshed', { Name: 'meshed' });
-      const declare = (id: keyof typeof jobs, service = jobs[id]): Promise<void> =>
-        submit(stage.agent, unplaced(id, service).replace('{', '{\nnamespace = "meshed"'), stage.admin);
+      const declare = (id: keyof typeof jobs): Promise<void> =>
+        submit(stage.agent, unplaced(id, jobs[id]), stage.admin);
       await declare('callee');
       await declare('caller');
-      await using opened = await open(stage, 'services/mesh?namespace=meshed');
+      await using opened = await open(stage, 'services/mesh');
       const { page } = opened;
-      const confirm = async (name: string, action = name): Promise<void> => {
-        await press(page, name);
-        await press(page.getByRole('dialog'), action);
+      const confirm = async (name: string): Promise<void> => {
+        const rows = page.getByRole('row', { name: /meshed\/caller/ });
+        await press(rows, name);
+        await press(page.getByRole('dialog'), name);
         await page.getByRole('dialog').waitFor({ state: 'detached' });
       };
       const stored = async (): Promise<string[]> =>
@@ -210,7 +199,6 @@ export const formChecks: readonly UiCheck[] = [
         );
       await confirm('Deny');
       assert.deepEqual(await stored(), ['deny']);
-      await shot(page, 'mesh'); // SHOT
       await confirm('Allow');
       assert.deepEqual(await stored(), ['allow']);
       // The dialog's last read has the intention that is deleted here.
@@ -236,7 +224,6 @@ export const formChecks: readonly UiCheck[] = [
       const one = await create();
       const other = await create();
       await press(page, `Rotate twin (${one.AccessorID.slice(0, 8)})`);
-      await shot(page, 'rotate'); // SHOT
       await press(page.getByRole('dialog'), 'Rotate');
       const secret = (await page.getByRole('dialog').locator('.command code').textContent()) ?? '';
       const statuses = [secret, one.SecretID, other.SecretID].map(
@@ -244,7 +231,25 @@ export const formChecks: readonly UiCheck[] = [
       );
       assert.deepEqual(await Promise.all(statuses), [200, 403, 200]);
       await page.keyboard.press('Escape');
-      await shot(page, 'tokens'); // SHOT
+
+      // Like Terraform's, this token can read back the secret of one that it created.
+      type Token = typeof one;
+      const creator = await put<Token>(
+        api(stage, 'acl/token'),
+        { Name: 'tf', Type: 'management' },
+        stage.admin,
+      );
+      await put(api(stage, 'acl/token'), { Type: 'client', Policies: ['reader'] }, creator.SecretID);
+      await page.mouse.move(0, 0);
+      await press(page, `Rotate tf (${creator.AccessorID.slice(0, 8)})`);
+      await press(page.getByRole('dialog'), 'Rotate');
+      await page.getByLabel('Rotate it anyway').check();
+      await press(page.getByRole('dialog'), 'Rotate');
+      await sees(page, 'The old secret still works');
+      assert.equal((await request(stage, 'nodes', creator.SecretID)).status, 200);
+      await press(page, 'Rotate anyway');
+      await sees(page, 'New secret ID');
+      assert.equal((await request(stage, 'nodes', creator.SecretID)).status, 403);
     },
   },
   {
@@ -266,7 +271,6 @@ export const formChecks: readonly UiCheck[] = [
         /^This deletes volume doomed in namespace default on node \w+\. Its data is permanently/,
       );
       await sees(page, 'It has no backup');
-      await shot(page, 'volume'); // SHOT
       const shown = await page.getByRole('dialog').locator('p').allTextContents();
       const { stderr } = await stage.agent.serai('volume delete doomed', {
         env: { NOMAD_TOKEN: stage.admin },
@@ -301,24 +305,18 @@ export const formChecks: readonly UiCheck[] = [
       await page.goto('/ui/backups');
       await press(page, 'Restore');
       await fill(page, 'Restore as', 'copy');
-      await shot(page, 'restore'); // SHOT
       await press(page, 'Cancel');
-      await shot(page, 'backups'); // SHOT
       const table = await page.getByRole('table').boundingBox();
       assert.ok(table && table.x >= 0 && table.x + table.width <= phone.width, JSON.stringify(table));
       await press(page, 'Restore');
       assert.equal(await page.getByLabel('Restore as').inputValue(), '');
 
       await visit(page, 'security');
-      await shot(page, 'security'); // SHOT
       await page.getByRole('button', { name: /4 more/ }).click();
       await sees(page, 'fix 8');
       await write(stage, 'var/forms/audited', { Items: { a: 'b' } });
       await visit(page, 'audit?find=forms/audited');
       await page.getByText('default/forms/audited').filter({ visible: true }).first().waitFor();
-      await visit(page, 'audit');
-      await page.waitForTimeout(1000);
-      await shot(page, 'audit'); // SHOT
     },
   },
   {

@@ -10,7 +10,9 @@ test("a page's initial data is requested once, and the event stream starts after
   const page = {
     hidden: false,
     look: () => {},
-    addEventListener: (_: string, look: () => void) => (page.look = look),
+    addEventListener: (type: string, look: () => void) => {
+      if (type === 'visibilitychange') page.look = look;
+    },
   };
   const browser = globalThis as { document?: unknown };
   browser.document = page;

@@ -159,7 +159,7 @@ async function chartErrors({ machines, page, cli, get }: Scene): Promise<void> {
     for (let count = 0; count < 12; count++) assert.match(await get('/cgi-bin/broken', node), /500$/);
   await page.mouse.move(5, 5);
   await page.getByRole('img', { name: /^Errors \(5xx\): 36,/ }).waitFor();
-  await page.locator('main header').getByText('Degraded').waitFor();
+  await sees(page, /^Degraded$/);
   // A failing route would be reported after ten seconds.
   await systemClock.sleep(12_000);
   assert.match(await cli('compose ps -p shop'), /app is degraded: \d+% /);

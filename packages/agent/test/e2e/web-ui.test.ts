@@ -4,6 +4,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { BrowserContext } from 'playwright-core';
+import { skipUnlessNightly } from '#testing';
 import { Stage } from './stage/stage.ts';
 import { startAclAgent } from './ui/access.ts';
 import { hasBrowser, TestBrowser } from './ui/browser.ts';
@@ -75,7 +76,9 @@ test('the web UI', {
   };
   const runAll = async (some: readonly UiCheck[], context: BrowserContext): Promise<void> => {
     for (const check of some)
-      await t.test(check.name, (one) => check.run({ agent, browser, admin, reader, context }, one));
+      await t.test(check.name, { skip: check.nightly === true && skipUnlessNightly() }, (one) =>
+        check.run({ agent, browser, admin, reader, context }, one),
+      );
   };
   const context = await newContext();
   const {

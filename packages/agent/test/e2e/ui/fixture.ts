@@ -31,6 +31,8 @@ export interface UiCheck {
   readonly beside?: true;
   /** Runs first, while no other check changes the cluster. */
   readonly alone?: true;
+  /** Runs only in the nightly suite. */
+  readonly nightly?: true;
   readonly run: (stage: UiFixture, t: TestContext) => Promise<void>;
 }
 

@@ -131,7 +131,7 @@ export const clusterChecks: readonly UiCheck[] = [
       await page.getByRole('button', { name: 'Show values' }).click();
       assert.equal(await page.getByText('swordfish').textContent(), 'swordfish\nsecond line');
       await visit(page, 'audit?show=secrets');
-      await page.getByText('nomad/jobs/web').first().waitFor();
+      await page.getByText('nomad/jobs/web').filter({ visible: true }).first().waitFor();
     },
   },
   {

@@ -158,6 +158,7 @@ export const formChecks: readonly UiCheck[] = [
   {
     name: 'forms: a key of 512 KiB with CRLF can be edited',
     beside: true,
+    nightly: true,
     run: async (stage) => {
       const path = 'operator/catalog/key/large';
       const text = `${'x'.repeat(1022)}\r\n`.repeat(512).slice(0, -1).replace(/\r$/, 'x');
@@ -211,6 +212,7 @@ export const formChecks: readonly UiCheck[] = [
   {
     name: 'forms: tokens of one name differ by their accessor, and one is rotated',
     beside: true,
+    nightly: true,
     run: async (stage) => {
       const create = () =>
         put<{ AccessorID: string; SecretID: string }>(
@@ -223,6 +225,14 @@ export const formChecks: readonly UiCheck[] = [
       await page.getByRole('table').waitFor();
       const one = await create();
       const other = await create();
+      // Like Terraform's, this token can read back the secret of one that it created.
+      type Token = typeof one;
+      const creator = await put<Token>(
+        api(stage, 'acl/token'),
+        { Name: 'tf', Type: 'management' },
+        stage.admin,
+      );
+      await put(api(stage, 'acl/token'), { Type: 'client', Policies: ['reader'] }, creator.SecretID);
       await press(page, `Rotate twin (${one.AccessorID.slice(0, 8)})`);
       await press(page.getByRole('dialog'), 'Rotate');
       const secret = (await page.getByRole('dialog').locator('.command code').textContent()) ?? '';
@@ -232,15 +242,6 @@ export const formChecks: readonly UiCheck[] = [
       assert.deepEqual(await Promise.all(statuses), [200, 403, 200]);
       await page.keyboard.press('Escape');
 
-      // Like Terraform's, this token can read back the secret of one that it created.
-      type Token = typeof one;
-      const creator = await put<Token>(
-        api(stage, 'acl/token'),
-        { Name: 'tf', Type: 'management' },
-        stage.admin,
-      );
-      await put(api(stage, 'acl/token'), { Type: 'client', Policies: ['reader'] }, creator.SecretID);
-      await page.mouse.move(0, 0);
       await press(page, `Rotate tf (${creator.AccessorID.slice(0, 8)})`);
       await press(page.getByRole('dialog'), 'Rotate');
       await page.getByLabel('Rotate it anyway').check();
@@ -255,6 +256,7 @@ export const formChecks: readonly UiCheck[] = [
   {
     name: 'forms: deleting a volume says what the CLI says',
     beside: true,
+    nightly: true,
     run: async (stage) => {
       const RequestedCapabilities = [{ AccessMode: 'single-node-writer', AttachmentMode: 'file-system' }];
       const Volume = { Name: 'doomed', Namespace: 'default', PluginID: 'mkdir', RequestedCapabilities };
@@ -281,6 +283,7 @@ export const formChecks: readonly UiCheck[] = [
   {
     name: 'forms: on a phone, a restore starts empty, all places of a finding show, and no button is cut off',
     beside: true,
+    nightly: true,
     run: async (stage) => {
       await using context = await signedInContext(stage, stage.admin, { view: phone });
       const page = await context.newPage();
@@ -322,6 +325,7 @@ export const formChecks: readonly UiCheck[] = [
   {
     name: 'forms: a viewer is not offered secrets, and is told when signing out fails',
     beside: true,
+    nightly: true,
     run: async (stage) => {
       const Rules = 'namespace "default" {\nvariables {\npath "*" { capabilities = ["list"] }\n}\n}';
       await write(stage, 'acl/policy/lister', { Name: 'lister', Rules });

@@ -4,18 +4,21 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { BrowserContext } from 'playwright-core';
+import { skipUnlessNightly } from '#testing';
 import { Stage } from './stage/stage.ts';
 import { startAclAgent } from './ui/access.ts';
 import { hasBrowser, TestBrowser } from './ui/browser.ts';
 import { allocationChecks } from './ui/checks/allocations.ts';
 import { changingStateChecks } from './ui/checks/changing-state.ts';
 import { clusterChecks } from './ui/checks/cluster.ts';
+import { formChecks } from './ui/checks/forms.ts';
 import { frameChecks } from './ui/checks/frame.ts';
 import { jobChecks } from './ui/checks/jobs.ts';
 import { journeyChecks } from './ui/checks/journeys.ts';
 import { questionChecks } from './ui/checks/questions.ts';
 import { tenantChecks } from './ui/checks/tenants.ts';
 import { usageChecks } from './ui/checks/usage.ts';
+import { verdictChecks } from './ui/checks/verdicts.ts';
 import { signedInContext, type UiCheck } from './ui/fixture.ts';
 import { submitSampleJobs } from './ui/sample-jobs.ts';
 
@@ -31,6 +34,8 @@ const checks = [
   ...tenantChecks,
   ...usageChecks,
   ...changingStateChecks,
+  ...formChecks,
+  ...verdictChecks,
 ].filter(({ name }) => wanted.test(name));
 
 /** Default timeout for waits in the checks, in milliseconds. */
@@ -71,7 +76,9 @@ test('the web UI', {
   };
   const runAll = async (some: readonly UiCheck[], context: BrowserContext): Promise<void> => {
     for (const check of some)
-      await t.test(check.name, (one) => check.run({ agent, browser, admin, reader, context }, one));
+      await t.test(check.name, { skip: check.nightly === true && skipUnlessNightly() }, (one) =>
+        check.run({ agent, browser, admin, reader, context }, one),
+      );
   };
   const context = await newContext();
   const {

@@ -4,19 +4,29 @@
 import { routes } from '@serai/api';
 import type { ComponentType, JSX } from 'preact';
 import { useEffect, useErrorBoundary, useMemo, useState } from 'preact/hooks';
-import { Button, CopyButton, Dialog, EmptyState, LinkButton, Loading, Notice } from '../design/index.ts';
+import {
+  Button,
+  CopyButton,
+  Dialog,
+  EmptyState,
+  LinkButton,
+  Loading,
+  Notice,
+  RefetchContext,
+  showToast,
+} from '../design/index.ts';
 import { LiveCache, LiveContext } from '../live/index.ts';
 import { signInStrings, frameStrings as strings } from '../strings/frame.ts';
 import { FrameContext, useTitle } from './context.ts';
 import { discardDrafts, draftDocuments, hasDrafts } from './drafts.ts';
 import { AppFrame } from './frame.tsx';
+import { type InitialSession, loadInitialSession } from './initial-session.ts';
 import { currentLocation, region, to, useLocation } from './location.ts';
 import type { PageEntry, PageProps } from './page.ts';
-import { ProblemNotice } from './problem.tsx';
+import { ProblemNotice, problemMessage } from './problem.tsx';
 import { findPage, type RouteMatch } from './router.ts';
 import { type CurrentUser, client, fetchCurrentUser, onSessionExpired, signOut } from './session/session.ts';
-import { SignInForm, SignInPage } from './session/sign-in.tsx';
-import { type InitialSession, loadInitialSession } from './session/start.ts';
+import { SignInForm, SignInPage } from './sign-in.tsx';
 
 /** Delay before the session is requested again from an agent that did not respond, in milliseconds. */
 const retryMs = 2_000;
@@ -50,7 +60,11 @@ export function App({
     [user?.kind],
   );
   const leave = async (): Promise<void> => {
-    await signOut().catch(() => {});
+    try {
+      await signOut();
+    } catch (error) {
+      return showToast('bad', strings.signOutFailed(problemMessage(error)));
+    }
     discardDrafts();
     location.reload();
   };
@@ -84,7 +98,8 @@ function SignedInApp(props: {
   const [asking, setAsking] = useState(false);
   const { path, query } = useLocation();
   const live = useMemo(
-    () => new LiveCache({ client, sessionKey: () => `${user.id} ${region()}` }),
+    () =>
+      new LiveCache({ client, sessionKey: () => `${user.id} ${region()}`, isManagement: user.management }),
     [user.id],
   );
   useEffect(() => live.start(), [live]);
@@ -100,7 +115,9 @@ function SignedInApp(props: {
           onSignOut={props.onLeave}
         >
           {match ? (
-            <LoadedPage key={match.page.path} match={match} query={query} />
+            <RefetchContext.Provider value={live.refetched}>
+              <LoadedPage key={match.page.path} match={match} query={query} />
+            </RefetchContext.Provider>
           ) : (
             <NotFound path={path} />
           )}

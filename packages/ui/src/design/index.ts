@@ -6,9 +6,11 @@ export { Badge, StatusIcon, type Tone } from './badge.tsx';
 export { Button, CopyButton, LinkButton } from './button.tsx';
 export { type BarSegment, Meter, StackedBar } from './chart.tsx';
 export type { ChartPeriod, Point } from './chart-scale.ts';
+export { useClipped } from './clipped.tsx';
 export { nowMs, updateServerTime, useNow } from './clock.ts';
-export { ConfirmDialog, Dialog } from './dialog.tsx';
-export { Checkbox, Field, SearchField, SegmentedControl, Select } from './field.tsx';
+export { Conflict } from './conflict.tsx';
+export { ConfirmDialog, Dialog, RefetchContext } from './dialog.tsx';
+export { Checkbox, Field, SearchField, SegmentedControl, Select, ValueField } from './field.tsx';
 export * from './format.ts';
 export { Icon, type IconName } from './icon.tsx';
 export {

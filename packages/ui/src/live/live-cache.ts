@@ -2,12 +2,15 @@
 // The cache of all live queries, and its connection to the event stream.
 
 import { type ApiClient, ApiError, type ResponseOf, type Route, type RouteInput } from '@serai/api';
-import { eventFilterFor } from './event-filter.ts';
+import { eventFilterFor, pollIntervalFor } from './event-filter.ts';
 import { LiveQuery, type QueryState } from './live-query.ts';
 import { EventFeed, type StreamState } from './stream.ts';
 
 /** How long a response stays cached after its last subscriber leaves, in milliseconds. This makes going back instant. */
 const cacheTtlMs = 60_000;
+
+/** The DOM events that show that somebody is using the page. */
+const inputEvents = ['pointermove', 'pointerdown', 'keydown', 'wheel'] as const;
 
 interface CacheEntry {
   readonly reader: LiveQuery<unknown>;
@@ -40,6 +43,8 @@ export interface QuerySubscription<T> {
 export interface LiveCacheDependencies {
   readonly client: () => ApiClient;
   readonly sessionKey: () => string;
+  /** Whether the user's token may subscribe to every topic. */
+  readonly isManagement?: boolean;
 }
 
 /**
@@ -51,6 +56,8 @@ export class LiveCache {
   readonly #kept = new Map<string, CacheEntry>();
   readonly #feed: EventFeed;
   readonly #watchers = new Set<() => void>();
+  /** The fetches of the cached responses that the current render has subscribed to. */
+  readonly #refetches: Promise<void>[] = [];
   #state: StreamState = 'connecting';
 
   constructor(parts: LiveCacheDependencies) {
@@ -75,7 +82,10 @@ export class LiveCache {
   /** Connects to the event stream. Returns the function that disconnects, and drops all cached responses. */
   start(): () => void {
     const disconnect = this.#feed.start();
+    const wake = (): void => this.#each((reader) => reader.wake());
+    for (const type of inputEvents) document.addEventListener(type, wake, { passive: true });
     return () => {
+      for (const type of inputEvents) document.removeEventListener(type, wake);
       disconnect();
       for (const { reader } of this.#kept.values()) reader.end();
       this.#kept.clear();
@@ -86,6 +96,10 @@ export class LiveCache {
   refresh(): void {
     this.#each((reader) => void reader.retry());
   }
+
+  /** Resolves when the cached responses that the current render uses have been replaced. Undefined if it uses none. */
+  readonly refetched = (): Promise<unknown> | undefined =>
+    this.#refetches.length === 0 ? undefined : Promise.all(this.#refetches);
 
   watch(changed: () => void): () => void {
     this.#watchers.add(changed);
@@ -101,7 +115,11 @@ export class LiveCache {
     const kept = this.#kept.get(key) ?? this.#open(key, requested);
     clearTimeout(kept.drop);
     kept.listeners.add(changed);
-    if (kept.listeners.size === 1) kept.reader.resume();
+    const refetch = kept.listeners.size === 1 ? kept.reader.resume() : undefined;
+    if (refetch) {
+      this.#refetches.push(refetch);
+      queueMicrotask(() => void this.#refetches.shift());
+    }
     return {
       state: () => kept.reader.state as QueryState<ResponseOf<R>>,
       retry: () => void kept.reader.retry(),
@@ -114,7 +132,7 @@ export class LiveCache {
     const reader = new LiveQuery<unknown>({
       read: (signal) => this.#parts.client().request(route, { ...input, signal }),
       filter: eventFilterFor(route.name, (input as { params?: Record<string, string> }).params, about),
-      everyMs,
+      everyMs: everyMs ?? pollIntervalFor(route.name, this.#parts.isManagement === true),
       now: () => performance.now(),
       after: (ms, run) => {
         const timer = setTimeout(run, ms);
@@ -155,7 +173,7 @@ export class LiveCache {
     if (state === this.#state) return;
     this.#state = state;
     if (state === 'hidden') this.#each((reader) => reader.pause());
-    else this.#each((reader) => reader.resume());
+    else this.#each((reader) => void reader.resume());
     for (const watcher of this.#watchers) watcher();
   }
 }

@@ -35,6 +35,9 @@ export const appStrings = {
   shell: 'Shell',
   shellIn: (service: string): string => `Shell in ${service}`,
   notRunning: 'No instance is running.',
+  start: 'Start',
+  startService: (service: string): string => `Start ${service}`,
+  starting: (name: string): string => `Starting ${name}`,
   restart: 'Restart',
   restartService: (service: string): string => `Restart ${service}`,
   restartTitle: (service: string, app: string): string => `Restart ${service} of ${app}?`,
@@ -94,6 +97,12 @@ export const releaseStrings = {
   rollBackHint:
     'The services that differ get the images, files and environment of that release. Data, replica counts and values that were set in the cluster stay as they are. No migration runs.',
   rollingBack: (number: number): string => `Rolling back to release ${number}`,
+  undo: 'Undo',
+  undoRelease: (number: number): string => `Undo release ${number}`,
+  undoTitle: (app: string): string => `Undo the last environment change of ${app}?`,
+  undoHint: (names: string): string =>
+    `This restores the previous value of ${names}, and replaces the instances that use it.`,
+  undoing: (number: number): string => `Undoing release ${number}`,
   noLogs: 'No logs of this release',
   noLogsHint: 'Its instances have not started, belong to a later release now, or were garbage-collected.',
 } as const;
@@ -109,6 +118,12 @@ export const environmentStrings = {
   edit: (key: string): string => `Edit ${key}`,
   editTitle: (name: string, app: string): string => `Change ${name} of ${app}`,
   noValue: 'Enter the new value.',
+  reset: (name: string): string => `Reset ${name}`,
+  resetTitle: (name: string, app: string): string => `Reset ${name} of ${app}?`,
+  resetHint: 'It returns to the value of your files in the last release.',
+  resetAction: 'Reset and roll out',
+  copied: (problem: string): string => `${problem}. Change that first, or confirm that it is unrelated.`,
+  unrelated: 'The other value is unrelated, and stays as it is',
   newValue: 'New value',
   impact: (services: string): string =>
     `This replaces the instances of ${services}, and is undone if they fail. Later releases keep the value until the one in your files changes.`,

@@ -37,7 +37,8 @@ const everyMs = 5_000;
 export function Page(): JSX.Element {
   useTitle(strings.title);
   const { value, error, retry } = useLive(routes.operator.autopilotHealth, {}, { everyMs });
-  const health = value ?? healthFromError(error);
+  // The last good response would say that all servers are healthy.
+  const health = error === undefined ? value : healthFromError(error);
   const members = useLive(routes.agent.members, {}, { everyMs }).value?.Members;
   const servers = health?.Servers ?? [];
   return (

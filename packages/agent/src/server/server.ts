@@ -42,6 +42,7 @@ import type { ServerContext } from './context.ts';
 import { BlockedEvals } from './evals/blocked-evals.ts';
 import { EvalBroker } from './evals/eval-broker.ts';
 import { isQuickEval } from './evals/queues/eval-size.ts';
+import { placementShape } from './evals/queues/wait-queue.ts';
 import { EventBroker } from './events/event-broker.ts';
 import { ImageReplica } from './images/replica.ts';
 import { watchForMissingLego } from './ingress/lego-check.ts';
@@ -259,7 +260,10 @@ export class Server {
       meshReports: new MeshReports({ store, clock, ...audit }),
       networkFeed: new NetworkFeed(store, this.#deps),
       broker: this.#makeBroker(store),
-      blocked: new BlockedEvals((evaluations) => this.#leader.onUnblock(evaluations)),
+      blocked: new BlockedEvals(
+        (evaluations) => this.#leader.onUnblock(evaluations),
+        (evaluation) => placementShape(store.snapshot(), evaluation),
+      ),
       heartbeats: this.#makeHeartbeats(),
       locks: new VariableLocks({ clock, onLost: (lock) => this.#leader.onLockLost(lock) }),
       sessions: new SessionTimers({ clock, onExpired: (id) => this.#leader.onSessionExpired(id) }),

@@ -157,3 +157,98 @@ test('a removed evaluation is no longer tracked or unblocked', () => {
   blocked.unblockNode('n1');
   assert.deepEqual([blocked.has('a'), unblocked], [false, []]);
 });
+
+/** Returns a tracker with the queue `a1` to `a3`, and `low` with a lower priority. The first has been unblocked. */
+function queues(): ReturnType<typeof tracker> {
+  const unblocked: string[] = [];
+  const blocked = new BlockedEvals(
+    (evaluations) => unblocked.push(...evaluations.map((e) => e.ID)),
+    ({ ID }) => ID[0],
+  );
+  blocked.setEnabled(true);
+  for (const ID of ['a3', 'a1', 'a2']) blocked.block(evaluation({ ID, JobID: ID, Priority: 50 }));
+  blocked.block(evaluation({ ID: 'low', JobID: 'low', Priority: 10 }));
+  blocked.unblock('any', 11);
+  assert.deepEqual(unblocked.splice(0), ['a1']);
+  return { blocked, unblocked };
+}
+
+test('a queue that is due again after each failure does not starve lower priorities', () => {
+  const { blocked, unblocked } = queues();
+  blocked.unblock('any', 12);
+  blocked.block(evaluation({ ID: 'a1', JobID: 'a1', Priority: 50, SnapshotIndex: 11 }));
+  assert.deepEqual(unblocked.toSorted(), ['a1', 'low']);
+});
+
+test('a retry without an outcome holds up lower priorities only until the periodic check', () => {
+  const { blocked, unblocked } = queues();
+  blocked.unblockConflicts();
+  assert.deepEqual(unblocked, ['low']);
+});
+
+test('a queue continues after a retry that has ended, or was placed in part', () => {
+  const { blocked, unblocked } = queues();
+  blocked.remove('a1');
+  assert.deepEqual(unblocked, ['a2']);
+
+  let shape: string | undefined = 'same';
+  const other = new BlockedEvals(
+    (evaluations) => unblocked.push(...evaluations.map((e) => e.ID)),
+    () => shape,
+  );
+  other.setEnabled(true);
+  for (const ID of ['b1', 'b2']) other.block(evaluation({ ID, JobID: ID }));
+  other.unblockAll(11);
+  shape = undefined;
+  other.block(evaluation({ ID: 'b1', JobID: 'b1', SnapshotIndex: 11 }));
+  assert.deepEqual(unblocked, ['a2', 'b1', 'b2']);
+});
+
+test('whatever the order of retries and freed capacity, nothing that fits keeps waiting', () => {
+  for (let seed = 1; seed <= 300; seed++) {
+    let state = seed;
+    const below = (limit: number): number => {
+      state = (state * 48_271) % 2_147_483_647;
+      return state % limit;
+    };
+    // The first character of an ID is the job's size and its shape.
+    const sizeOf = ({ ID }: Evaluation): number => Number(ID[0]);
+    const woken: Evaluation[] = [];
+    const blocked = new BlockedEvals(
+      (evaluations) => woken.push(...evaluations),
+      ({ ID, Priority }) => `${ID[0]} ${Priority}`,
+    );
+    blocked.setEnabled(true);
+    const all = Array.from({ length: 30 }, (_, at) => {
+      const ID = `${1 + below(3)}-${at}`;
+      return evaluation({ ID, JobID: ID, JobModifyIndex: at, Priority: below(3) });
+    });
+    for (const each of all) blocked.block(each);
+
+    let free = 0;
+    let index = 10;
+    const outcomes: (() => void)[] = [];
+    for (let events = 6; events + woken.length + outcomes.length > 0; ) {
+      const step = below(4);
+      const [next] = step === 0 ? woken.splice(below(woken.length || 1), 1) : [];
+      if (next && sizeOf(next) <= free) {
+        free -= sizeOf(next);
+        outcomes.push(() => blocked.remove(next.ID));
+      } else if (next) {
+        const failed = { ...next, SnapshotIndex: index };
+        outcomes.push(() => blocked.block(failed));
+      }
+      if (step === 1) outcomes.splice(below(outcomes.length || 1), 1)[0]?.();
+      if (step !== 2 || events === 0 || below(4) > 0) continue;
+      events -= 1;
+      free += below(12);
+      blocked.remove(all.filter(({ ID }) => blocked.has(ID))[below(30)]?.ID ?? '');
+      blocked.unblock('any', ++index);
+    }
+    assert.deepEqual(
+      all.filter((each) => blocked.has(each.ID) && sizeOf(each) <= free),
+      [],
+      `seed ${seed}`,
+    );
+  }
+});

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: MPL-2.0
 // Evaluations that wait for capacity. Each records the node classes that it failed on, so a node change only unblocks those
 // that could benefit. A job has at most one (a system job: one per node), and older ones are returned as duplicates.
+// Evaluations of one shape wait in a queue, which is retried from its front until one doesn't fit.
 
 import type { Evaluation } from '@serai/api';
+import { WaitQueue } from './queues/wait-queue.ts';
 
 /** Counts of blocked evaluations, and of those whose constraints escape node classes. */
 interface BlockedStats {
@@ -22,7 +24,13 @@ const conflictTrigger = 'max-plan-attempts';
 /** The leader's set of blocked evaluations, which it requeues when capacity becomes available. */
 export class BlockedEvals {
   #enabled = false;
-  readonly #byId = new Map<string, Evaluation>();
+  readonly #byId = new Map<string, { readonly evaluation: Evaluation; readonly queue: WaitQueue }>();
+  /** By shape. An evaluation without one has a queue of its own. Empty queues are dropped. */
+  readonly #queues = new Map<string, WaitQueue>();
+  /** The queues for which there may be capacity. */
+  readonly #due = new Set<WaitQueue>();
+  /** evaluation id → the queue that waits for the outcome of its retry */
+  readonly #retrying = new Map<string, WaitQueue>();
   /** namespace + job + node → evaluation id */
   readonly #byJob = new Map<string, string>();
   /** system and sysbatch evaluations by the node they wait for */
@@ -35,11 +43,19 @@ export class BlockedEvals {
   readonly #quotaIndex = new Map<string, number>();
   #anyIndex = 0;
   readonly #onUnblock: (evaluations: readonly Evaluation[]) => void;
+  readonly #shapeOf: (evaluation: Evaluation) => string | undefined;
   #duplicates: Evaluation[] = [];
 
-  /** `onUnblock` gets evaluations that should be tried again now. */
-  constructor(onUnblock: (evaluations: readonly Evaluation[]) => void) {
+  /**
+   * `onUnblock` gets evaluations that should be tried again now. Each must come back through `block` or `remove`.
+   * `shapeOf` is equal for evaluations that need the same capacity.
+   */
+  constructor(
+    onUnblock: (evaluations: readonly Evaluation[]) => void,
+    shapeOf: (evaluation: Evaluation) => string | undefined = () => undefined,
+  ) {
     this.#onUnblock = onUnblock;
+    this.#shapeOf = shapeOf;
   }
 
   /** Disabling clears all state, including the indexes, which would be invalid after a restore. */
@@ -48,22 +64,32 @@ export class BlockedEvals {
     if (enabled) return;
     for (const store of [this.#byId, this.#byJob, this.#byNode, this.#classIndex, this.#quotaIndex])
       store.clear();
+    for (const store of [this.#queues, this.#due, this.#retrying]) store.clear();
     this.#forgottenIndex = 0;
     this.#anyIndex = 0;
     this.#duplicates = [];
   }
 
-  /** Tracks a blocked evaluation, or requeues it if capacity changed after its snapshot. */
+  /** Tracks a blocked evaluation. Its queue is retried if capacity changed after its snapshot. */
   block(evaluation: Evaluation): void {
     if (!this.#enabled || this.#byId.has(evaluation.ID)) return;
     this.#replaceOlder(evaluation);
-    if (this.#missedUnblock(evaluation)) {
-      this.#onUnblock([evaluation]);
-      return;
-    }
+    const key = this.#shapeOf(evaluation) ?? evaluation.ID;
+    const queue = this.#queues.get(key) ?? new WaitQueue(key, evaluation);
+    this.#queues.set(key, queue);
+    queue.add(evaluation);
     this.#byJob.set(waitKey(evaluation), evaluation.ID);
     if (evaluation.NodeID !== '') this.#index(evaluation.NodeID, evaluation.ID);
-    this.#byId.set(evaluation.ID, evaluation);
+    this.#byId.set(evaluation.ID, { evaluation, queue });
+
+    // One that has changed its shape was placed in part, so the next may fit too.
+    const hasFailed = this.#endRetry(evaluation.ID) === queue;
+    if (hasFailed) {
+      queue.successes = 0;
+      this.#due.delete(queue);
+    }
+    if (this.#missedUnblock(evaluation)) this.#due.add(queue);
+    this.#wake(hasFailed ? queue : undefined);
   }
 
   /** Unblocks the evaluations that wait for a node class that gained capacity at this index. */
@@ -109,16 +135,17 @@ export class BlockedEvals {
     this.#release(() => true);
   }
 
-  /** Retries evaluations that were blocked by plan rejections. Call it periodically. */
+  /** Retries evaluations that were blocked by plan rejections, or wait for a slow retry's outcome. Call it periodically. */
   unblockConflicts(): void {
     if (!this.#enabled) return;
     this.#release((evaluation) => evaluation.TriggeredBy === conflictTrigger);
+    this.#wake('all');
   }
 
-  /** Drops an evaluation that has become terminal. */
+  /** Drops an evaluation that is no longer blocked. If it was retried, its queue continues. */
   remove(evalId: string): void {
-    const evaluation = this.#byId.get(evalId);
-    if (evaluation) this.#forget(evaluation);
+    const hasWaited = this.#drop(evalId);
+    if (this.#endRetry(evalId) || hasWaited) this.#wake();
   }
 
   has(evalId: string): boolean {
@@ -132,7 +159,7 @@ export class BlockedEvals {
 
   stats(): BlockedStats {
     let escaped = 0;
-    for (const evaluation of this.#byId.values()) if (evaluation.EscapedComputedClass) escaped += 1;
+    for (const { evaluation } of this.#byId.values()) if (evaluation.EscapedComputedClass) escaped += 1;
     return { blocked: this.#byId.size, escaped };
   }
 
@@ -159,17 +186,57 @@ export class BlockedEvals {
   }
 
   #replaceOlder(evaluation: Evaluation): void {
-    const other = this.#byId.get(this.#byJob.get(waitKey(evaluation)) ?? '');
-    if (!other) return;
-    this.#forget(other);
-    this.#duplicates.push(other);
+    const other = this.#drop(this.#byJob.get(waitKey(evaluation)) ?? '');
+    if (other) this.#duplicates.push(other);
   }
 
   #release(matches: (evaluation: Evaluation) => boolean): void {
-    const released = [...this.#byId.values()].filter(matches);
-    if (released.length === 0) return;
-    for (const evaluation of released) this.#forget(evaluation);
-    this.#onUnblock(released);
+    for (const queue of this.#queues.values()) if (matches(queue.latest)) this.#due.add(queue);
+    this.#wake();
+  }
+
+  /**
+   * Retries the fronts of the due queues. Lower priorities wait while a queue has more to place, except for those that are
+   * `yielding`: a queue that is due again after each failure would starve them.
+   */
+  #wake(yielding?: WaitQueue | 'all'): void {
+    const released: Evaluation[] = [];
+    let leastPriority = Number.NEGATIVE_INFINITY;
+    for (const queue of [...this.#due].sort((a, b) => b.latest.Priority - a.latest.Priority)) {
+      if (queue.latest.Priority < leastPriority) break;
+      for (const evaluation of queue.take()) {
+        this.#forget(evaluation);
+        this.#retrying.set(evaluation.ID, queue);
+        released.push(evaluation);
+      }
+      if (queue.size > 0 && yielding !== queue && yielding !== 'all') leastPriority = queue.latest.Priority;
+      this.#dropIfEmpty(queue);
+    }
+    if (released.length > 0) this.#onUnblock(released);
+  }
+
+  /** Counts the end of an evaluation's retry as a success, and returns the queue that has waited for it. */
+  #endRetry(evalId: string): WaitQueue | undefined {
+    const queue = this.#retrying.get(evalId);
+    this.#retrying.delete(evalId);
+    if (queue?.retrying.delete(evalId)) queue.successes += 1;
+    return queue;
+  }
+
+  #drop(evalId: string): Evaluation | undefined {
+    const { evaluation, queue } = this.#byId.get(evalId) ?? {};
+    if (!evaluation || !queue) return undefined;
+    this.#forget(evaluation);
+    queue.delete(evaluation);
+    this.#dropIfEmpty(queue);
+    return evaluation;
+  }
+
+  #dropIfEmpty(queue: WaitQueue): void {
+    if (queue.size > 0) return;
+    this.#queues.delete(queue.key);
+    this.#due.delete(queue);
+    for (const id of queue.retrying) this.#retrying.delete(id);
   }
 
   #forget(evaluation: Evaluation): void {

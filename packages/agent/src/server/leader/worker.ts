@@ -84,6 +84,7 @@ export class SchedulerWorker {
       broker.ack(evaluation.ID, token);
       // Block only after the ack: new capacity may requeue the evaluation immediately, so the broker must have released it.
       if (stillBlocked) blocked.block(stillBlocked);
+      else blocked.remove(evaluation.ID);
       const tookMs = clock.monotonicMs() - startMs;
       metrics.sample(`nomad.nomad.worker.invoke_scheduler.${evaluation.Type}`, tookMs);
       log.debug('evaluation processed', {

@@ -50,6 +50,7 @@ const issueKinds = {
   'job-failed': { severity: 'medium' },
   'job-incomplete': { severity: 'varies' },
   'job-unplaced': { severity: 'varies' },
+  'jobs-queued': { severity: 'low' },
   'name-down': {
     severity: 'high',
     suppressedBy: { kinds: outages, onlyHigh: true, about: ['service', 'group', 'job'] },

@@ -28,6 +28,7 @@ import { heldVolumes } from './machines.ts';
 import { brokenLinkIssues, silentNodeIssue } from './nodes.ts';
 import { operationIssues, unfinishedIssue } from './operations.ts';
 import { PlacementExplainer } from './placement-explainer.ts';
+import { type QueuedJob, queuedJob, queueIssues } from './queues.ts';
 import { hangingRunIssues, scheduleIssues } from './schedules.ts';
 import { leaderChangeIssues, replicationIssues, serverIssues, unreplicatingServerIssues } from './servers.ts';
 import { requestIssues, withServiceLimit } from './services.ts';
@@ -59,6 +60,7 @@ type FindNodeIssues = (nodes: Iterable<Node>, find?: (node: Node) => Issue[]) =>
 interface JobFindings {
   readonly issues: readonly Issue[];
   readonly running: readonly RunningGroup[];
+  readonly queued?: QueuedJob | undefined;
 }
 
 /** Finds the cluster's problems for the attention list and for notifications. Most are cached until their tables change. */
@@ -140,6 +142,10 @@ export class IssueSources {
     const nowMs = this.#context.clock.nowMs();
     const causes = [
       ...found.flatMap(({ issues }) => withServiceLimit(issues, nowMs)),
+      ...queueIssues(
+        state,
+        found.flatMap(({ queued }) => queued ?? []),
+      ),
       ...unreachableGroupIssues(state, groups, unreachable),
     ];
     const jobOf = ({ namespace = '', id }: Issue): string => jobKey(namespace, id);
@@ -196,7 +202,9 @@ function findingsOf(state: StateSnapshot, job: Job): JobFindings | undefined {
   const reports = serviceReports(view);
   const named = jobIssues(state, job, view, reports);
   const issues = [...named, ...notServingIssues(job, reports, named), ...hangingRunIssues(state, job)];
-  return issues.length + running.length > 0 ? { issues, running } : undefined;
+  if (issues.length + running.length === 0) return undefined;
+  const queued = queuedJob(view, issues);
+  return { issues: issues.filter((issue) => issue !== queued?.issue), running, queued };
 }
 
 function otherParts(context: OverviewContext, nodeIssues: FindNodeIssues): readonly Category[] {

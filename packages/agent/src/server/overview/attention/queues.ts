@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: MPL-2.0
+// Reports the dispatched jobs that wait for their first allocation as one issue of their parent, since there may be thousands.
+
+import { counted } from '#base';
+import { jobKey, type StateReader } from '#state';
+import type { JobView } from '../status/service.ts';
+import type { Issue } from './issue.ts';
+import { jobCommand } from './job-words.ts';
+import { ofKind } from './kinds.ts';
+
+/** A dispatched job of which nothing is placed. */
+export interface QueuedJob {
+  readonly issue: Issue;
+  /** Whether it only lacks free resources or quota, unlike a job that no node is suitable for. */
+  readonly awaitsCapacity: boolean;
+}
+
+/** Returns a dispatched job's place in a queue, if one of its `issues` says that it can't be placed. */
+export function queuedJob({ state, job, live }: JobView, issues: readonly Issue[]): QueuedJob | undefined {
+  const issue = issues.find(({ kind }) => kind === 'job-unplaced');
+  if (!issue || !job.Dispatched || live.length > 0) return undefined;
+  const awaitsCapacity = state
+    .evalsByJob(job.Namespace, job.ID)
+    .flatMap(({ Status, FailedTGAllocs }) =>
+      Status === 'blocked' ? Object.values(FailedTGAllocs ?? {}) : [],
+    )
+    .every(({ NodesExhausted, QuotaExhausted }) => NodesExhausted > 0 || QuotaExhausted?.length);
+  return { issue, awaitsCapacity };
+}
+
+/** Returns one issue for each parent job. It is only a note while other dispatches run, whose end makes room. */
+export function queueIssues(state: StateReader, queued: readonly QueuedJob[]): Issue[] {
+  const byParent = Map.groupBy(queued, ({ issue }) => jobKey(issue.namespace ?? '', issue.id));
+  return [...byParent.values()].map((jobs) => {
+    const stuck = jobs.filter(({ awaitsCapacity }) => !awaitsCapacity);
+    const listed = stuck.length > 0 ? stuck : jobs;
+    const oldest = listed.reduce((a, b) => (b.issue.sinceMs < a.issue.sinceMs ? b : a)).issue;
+    const { object, namespace = '', id, name, sinceMs } = oldest;
+    const count = listed.length;
+    const subject = `${counted(count, 'dispatched job')} of ${id}`;
+    const running = state.jobSummary(namespace, id)?.Children?.Running ?? 0;
+    if (stuck.length > 0 || running === 0) return { ...oldest, what: `${subject} can't be placed`, count };
+    return {
+      object,
+      namespace,
+      id,
+      name,
+      sinceMs,
+      count,
+      ...ofKind('jobs-queued'),
+      what: `${subject} ${count === 1 ? 'is' : 'are'} queued`,
+      why: `${running} ${running === 1 ? 'is' : 'are'} running, and there is no capacity for more`,
+      next: 'wait, or add capacity to run more at once',
+      command: jobCommand('job status', { Namespace: namespace, ID: id }),
+    };
+  });
+}

@@ -83,6 +83,7 @@ export const nodeRoutes = routeGroup('nodes', {
   allocations: route({
     by: Node_GetAllocs,
     path: '/v1/node/:id/allocations',
+    query: { brief_jobs: flag },
     response: json(list(Allocation)),
     blocking: true,
   }),

@@ -239,7 +239,13 @@ export const Node_List = method('Node.List', readsShared('node:read', 'list'), {
 });
 /** RPC that lists the allocations on a client node. */
 export const Node_GetAllocs = method('Node.GetAllocs', readsShared('node:read'), {
-  request: NodeSpecificRequest,
+  request: struct('NodeAllocsRequest', {
+    NodeID: str,
+    SecretID: str,
+    /** Whether each allocation's `Job` has only its ID, namespace, type and version. Not in Nomad. */
+    BriefJobs: opt(bool),
+    ...queryOptions,
+  }),
   reply: struct('NodeAllocsResponse', { Allocs: list(Allocation), ...queryMeta }),
 });
 /** RPC that forces scheduler evaluations of the jobs on a node. */

@@ -75,7 +75,7 @@ export class DrainMonitor {
     const id = JSON.stringify(this.#options.nodeId);
     let draining = true;
     let isCanceled = false;
-    const watch = { route: routes.nodes.allocations, input: this.#of() };
+    const watch = { route: routes.nodes.allocations, input: { ...this.#of(), query: { brief_jobs: true } } };
     const { client } = this.#api;
     const staying = await this.#timeline.follow(this.#api, watch, async (allocs) => {
       const node = draining ? await client.value(routes.nodes.get, this.#of()) : undefined;

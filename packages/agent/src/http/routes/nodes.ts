@@ -37,7 +37,11 @@ export const nodeHandlers: HandlersOf<typeof routes.nodes> = {
 
   allocations: async (call) => {
     const args = { ...call.read(), NodeID: call.params.id, SecretID: '' };
-    const reply = await call.services.rpc.call(Node_GetAllocs, args, call);
+    const reply = await call.services.rpc.call(
+      Node_GetAllocs,
+      { ...args, BriefJobs: call.query.brief_jobs },
+      call,
+    );
     return listed(reply.Allocs && allWithLegacyFields(reply.Allocs), reply);
   },
 

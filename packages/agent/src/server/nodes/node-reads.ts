@@ -2,6 +2,9 @@
 // Node.*: reads for users, and a client's query for its allocations.
 
 import {
+  type Allocation,
+  Job,
+  make,
   Node,
   Node_GetAllocs,
   Node_GetClientAllocs,
@@ -44,12 +47,20 @@ export function nodeReadEndpoints(context: NodeContext): readonly Endpoint[] {
       query(context, { args, rpc }, (snapshot, watch) => {
         watch.index('allocs', 'node', args.NodeID);
         const allocs = rpc.guard.filterByCapability(snapshot.allocsByNode(args.NodeID), 'read-job');
-        return { index: snapshot.tableIndex('allocs'), value: { Allocs: allocs } };
+        const Allocs = args.BriefJobs ? allocs.map(withBriefJob) : allocs;
+        return { index: snapshot.tableIndex('allocs'), value: { Allocs } };
       }),
     ),
     clientAllocsEndpoint(context),
     outdatedContainersEndpoint(context),
   ];
+}
+
+/** With its whole job in each allocation, a reply grows with the square of that job's groups. */
+function withBriefJob(alloc: Allocation): Allocation {
+  if (!alloc.Job) return alloc;
+  const { ID, Namespace, Type, Version } = alloc.Job;
+  return { ...alloc, Job: make(Job, { ID, Namespace, Type, Version }) };
 }
 
 function listEndpoint(context: CoreContext): Endpoint {

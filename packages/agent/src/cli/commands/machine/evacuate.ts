@@ -59,7 +59,8 @@ export async function evacuate(context: CommandContext, api: Api, plan: MachineR
 
 /** A drain lets batch jobs finish. */
 async function printBatchJobs({ ui }: CommandContext, api: Api, id: string): Promise<void> {
-  const allocs = (await api.client.value(routes.nodes.allocations, { params: { id } })) ?? [];
+  const query = { brief_jobs: true };
+  const allocs = (await api.client.value(routes.nodes.allocations, { params: { id }, query })) ?? [];
   const names = allocs
     .filter(({ Job, ClientStatus }) => Job?.Type === 'batch' && ClientStatus === 'running')
     .map(({ JobID, Namespace }) => `${JobID} (${Namespace})`);

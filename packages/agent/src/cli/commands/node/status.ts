@@ -119,7 +119,8 @@ async function showNode(
   if (await printData(context, flags, { value: node, schema: schemaOf(routes.nodes.get) })) return 0;
   const verbose = flags.bool('verbose');
   const short = flags.bool('short');
-  const allocs = (await api.client.value(routes.nodes.allocations, { params: { id } })) ?? [];
+  const query = { brief_jobs: true };
+  const allocs = (await api.client.value(routes.nodes.allocations, { params: { id }, query })) ?? [];
   const stats = short ? undefined : await fetchHostStats(api, id);
   const full = short
     ? []

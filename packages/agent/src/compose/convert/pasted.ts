@@ -5,7 +5,7 @@
 import type { ReleaseOptions } from '@serai/api';
 import { AppError } from '#base';
 import { parseEnvFile } from '../read/env-file.ts';
-import { parseComposeYaml } from '../read/yaml-file.ts';
+import { parseUnsharedYaml } from '../read/yaml-file.ts';
 import { convertCompose } from './convert.ts';
 import { checkNoErrors, shownFindings } from './findings.ts';
 import { releaseOptionsOf } from './stack.ts';
@@ -62,7 +62,7 @@ export function convertPastedCompose({
       'invalid',
       `the input exceeds ${maxPastedComposeSize} characters, or a name 253: ${useCli}`,
     );
-  if (text.includes('*')) parseComposeYaml(text, 'compose.yaml', maxPastedComposeAliases);
+  if (text.includes('*')) parseUnsharedYaml(text, 'compose.yaml', maxPastedComposeAliases);
   const values = parseEnvFile(env, '.env');
   const stack = convertCompose({
     text,

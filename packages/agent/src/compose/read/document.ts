@@ -141,9 +141,10 @@ export function readCompose(input: ComposeInput): ComposeFile {
 
 /** Returns the `name` that the last of a project's Compose files sets, or ''. It needs no other variable or file. */
 export function composeNameIn(files: readonly ComposeText[], values: Interpolation['values']): string {
-  const names = files.flatMap(
-    ({ text, filename }) => scalarString(parseComposeYaml(text, filename)['name']) ?? [],
-  );
+  // Without the word or an escape, no key is `name`, which saves most commands the parsing.
+  const names = files
+    .filter(({ text }) => /\bname\b|\\/.test(text))
+    .flatMap(({ text, filename }) => scalarString(parseComposeYaml(text, filename)['name']) ?? []);
   return interpolate(names.at(-1) ?? '', { values, onMissing: () => {} });
 }
 

@@ -10,6 +10,15 @@ import { type Interpolation, interpolate } from './interpolate.ts';
  */
 const maxEnvFileLength = 8 * 1024 * 1024;
 
+/** Maximum number of variables in a Compose env file. Files with more are rejected. */
+const maxEnvFileVariables = 50_000;
+
+/** Throws if the `count`th variable of an env file is one too many. */
+export function checkVariableCount(count: number, name: string): void {
+  if (count > maxEnvFileVariables)
+    throw new AppError('invalid', `${name}: it has more than ${maxEnvFileVariables} variables`);
+}
+
 const escapes: Readonly<Record<string, string>> = {
   a: '\x07',
   b: '\b',
@@ -65,9 +74,11 @@ export function parseEnvFile(
     if (!Object.hasOwn(known, key)) visible[key] = value;
   };
   const lines = text.replace(/^\uFEFF/, '').split(/\r?\n/);
+  let count = 0;
   for (let at = 0; at < lines.length; at++) {
     const line = lines[at] ?? '';
     if (/^\s*(#|$)/.test(line)) continue;
+    checkVariableCount(++count, name);
     const match = /^\s*(?:export\s+)?([A-Za-z_][\w.-]*)\s*(?:[=:]\s*([\s\S]*))?$/.exec(line);
     if (!match)
       throw new AppError(

@@ -2,11 +2,22 @@
 // Reads a Compose project from disk: its files, its `.env`, and the files that its services name.
 
 import { isUtf8 } from 'node:buffer';
-import { existsSync, globSync, lstatSync, readdirSync, readFileSync, readlinkSync, statSync } from 'node:fs';
+import {
+  closeSync,
+  existsSync,
+  globSync,
+  lstatSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  readlinkSync,
+  readSync,
+  statSync,
+} from 'node:fs';
 import { homedir } from 'node:os';
 import { basename, delimiter, dirname, join, relative, resolve } from 'node:path';
 import { AppError, decodeTextFile } from '#base';
-import { parseEnvFile } from './env-file.ts';
+import { checkVariableCount, parseEnvFile } from './env-file.ts';
 import type { ComposeProjectFiles } from './file-access.ts';
 
 /** Maximum size in bytes of a file of a Compose project that is read as text, for the job's variable. Larger files are copied or mounted. */
@@ -115,12 +126,26 @@ export function composeEnvFiles(cwd: string, given: readonly string[], env: Vari
   return names.length > 0 ? names.map((name) => resolve(cwd, name)) : undefined;
 }
 
-function readText(path: string): string {
-  const found = statSync(path, { throwIfNoEntry: false });
-  if (!found) throw new AppError('not-found', `${path} does not exist`);
+/** A pipe or device has no size, and may never end. */
+function boundedBytes(path: string): Buffer {
+  const bytes = Buffer.allocUnsafe(maxComposeBytes + 1);
+  const file = openSync(path, 'r');
   try {
-    if (found.size > maxComposeBytes) throw new Error(`it is larger than ${maxComposeBytes} bytes`);
-    return decodeTextFile(readFileSync(path));
+    for (let size = 0; size <= maxComposeBytes; ) {
+      const count = readSync(file, bytes, size, bytes.length - size, null);
+      if (count === 0) return bytes.subarray(0, size);
+      size += count;
+    }
+    throw new Error(`it is larger than ${maxComposeBytes} bytes`);
+  } finally {
+    closeSync(file);
+  }
+}
+
+function readText(path: string): string {
+  if (!statSync(path, { throwIfNoEntry: false })) throw new AppError('not-found', `${path} does not exist`);
+  try {
+    return decodeTextFile(boundedBytes(path));
   } catch (cause) {
     throw new AppError('invalid', `cannot read ${path}: ${AppError.from(cause).message}`, { cause });
   }
@@ -139,7 +164,7 @@ export function projectFiles(directory: string, values: Variables): ComposeProje
       if (text === undefined) return undefined;
       const known = { ...scope?.cluster, ...values };
       return isRaw
-        ? rawVariables(text, known, scope?.onUse)
+        ? rawVariables({ text, path }, known, scope?.onUse)
         : parseEnvFile(text, path, { ...scope?.service, ...known }, scope);
     },
     envFilesIn: (path) => {
@@ -180,13 +205,14 @@ export function projectFiles(directory: string, values: Variables): ComposeProje
  * value from `known`.
  */
 function rawVariables(
-  text: string,
+  { text, path }: { readonly text: string; readonly path: string },
   known: Variables,
   onUse?: (name: string) => void,
 ): Record<string, string> {
   const lines = text.matchAll(/^[ \t]*([^\s#=]+)(?:=(.*))?$/gm);
   return Object.fromEntries(
-    [...lines].flatMap(([, name = '', given]) => {
+    lines.flatMap(([, name = '', given], at) => {
+      checkVariableCount(at + 1, path);
       if (given === undefined) onUse?.(name);
       const value = given ?? (Object.hasOwn(known, name) ? known[name] : undefined);
       return value === undefined ? [] : [[name, value]];

@@ -6,15 +6,16 @@ import {
   isAlias,
   isNode,
   isScalar,
-  LineCounter,
   type Pair,
-  parseDocument,
+  type Scalar,
   visit,
   YAMLMap,
+  type YAMLSeq,
 } from 'yaml';
 import { AppError } from '#base';
 import { composeOverrideKey } from './merge.ts';
 import { isYamlMapping, type YamlMapping } from './values.ts';
+import { parseBoundedYaml } from './yaml-parser.ts';
 import { plainScalarValue } from './yaml-scalars.ts';
 
 /**
@@ -23,26 +24,35 @@ import { plainScalarValue } from './yaml-scalars.ts';
  */
 const maxComposeAliases = 10_000;
 
-/** Parses a Compose file without interpolating it. @throws AppError `invalid` with the location */
-export function parseComposeYaml(
+/** Characters of parsed Compose files beyond which they are forgotten. A release reads each of its files many times. */
+const rememberedLength = 256 * 1024;
+const remembered = { files: new Map<string, YamlMapping>(), length: 0 };
+
+/** Parses a Compose file without interpolating it. Callers share the result. @throws AppError `invalid` with the location */
+export function parseComposeYaml(text: string, filename: string): YamlMapping {
+  const known = remembered.files.get(text);
+  if (known) return known;
+  if (remembered.length > rememberedLength) Object.assign(remembered, { files: new Map(), length: 0 });
+  const value = parseUnsharedYaml(text, filename);
+  remembered.files.set(text, value);
+  remembered.length += text.length;
+  return value;
+}
+
+/** Parses a Compose file, and keeps nothing of it. @throws AppError `invalid` with the location */
+export function parseUnsharedYaml(
   text: string,
   filename: string,
   maxAliasCount = maxComposeAliases,
 ): YamlMapping {
-  const lineCounter = new LineCounter();
   const source = text.replace(/^\uFEFF/, '');
-  const document = parseDocument(source, { merge: true, lineCounter, logLevel: 'error' });
-  const [error] = document.errors;
-  if (error) {
-    const { line, col } = lineCounter.linePos(error.pos[0]);
-    const message =
-      error.code === 'MULTIPLE_DOCS'
-        ? 'a second YAML document starts here: put each in its own file, and pass them all with -f'
-        : error.message.split('\n')[0]?.replace(/ at line \d+, column \d+:$/, '');
-    throw new AppError('invalid', `${filename}:${line}:${col}: ${message}${pasteHint(source)}`);
-  }
+  const document = parseBoundedYaml(
+    source,
+    (place, message) => new AppError('invalid', `${filename}:${place}: ${message}${pasteHint(source)}`),
+  );
   wrapMergeTags(document);
   adjustScalars(document);
+  linkAliases(document);
   let value: unknown;
   try {
     value = document.toJS({ maxAliasCount });
@@ -94,6 +104,21 @@ function wrapMergeTags(document: Document): void {
     if (!isAlias(value)) delete value.tag;
     pair.value = wrapper;
   }
+}
+
+/** Gives each alias its anchor. The library would search the whole document for each. */
+function linkAliases(document: Document): void {
+  const anchors = new Map<string, Scalar | YAMLMap | YAMLSeq>();
+  visit(document, {
+    Value: (_, node) => void (node.anchor && anchors.set(node.anchor, node)),
+    Alias: (_, alias) => {
+      const anchor = anchors.get(alias.source);
+      const resolve = alias.resolve.bind(alias);
+      // With a context, the library also counts the expansion.
+      alias.resolve = (_, context) =>
+        anchor && context ? resolve(document, { ...context, aliasResolveCache: [anchor] }) : anchor;
+    },
+  });
 }
 
 function adjustScalars(document: Document): void {

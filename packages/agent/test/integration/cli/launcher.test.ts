@@ -43,7 +43,7 @@ function run(t: TestContext, args: readonly string[], env: NodeJS.ProcessEnv = {
   copyFileSync(launcher, join(root, 'serai'));
   const { PATH = '' } = process.env;
   const result = spawnSync('sh', [join(root, 'serai'), ...args], { encoding: 'utf8', env: { PATH, ...env } });
-  const flags = result.stdout.split('\n').filter((line) => line.startsWith('--'));
+  const flags = result.stdout.split('\n').filter((line) => /^--./.test(line));
   const malloc = /^malloc: (.*)$/m.exec(result.stdout)?.[1];
   const [trial] = readFileSync(join(bin, 'node.calls'), 'utf8').split('\n');
   return { status: result.status, flags, trial, error: result.stderr, malloc };
@@ -105,4 +105,11 @@ test('an invalid heap limit is rejected with the accepted formats', (t) => {
     assert.ok(error.includes(`SERAI_HEAP is "${value}": it takes megabytes (8192) or a share`), error);
   }
   assert.match(run(t, ['agent'], { SERAI_HEAP: '101%' }).error, /a share is at most 100%/);
+});
+
+test("Node does not take a command's --env-file for its own", () => {
+  const { status, stderr } = spawnSync(launcher, ['compose', 'config', '--env-file', '/nonexistent/env'], {
+    encoding: 'utf8',
+  });
+  assert.deepEqual([status, stderr.trim()], [1, '/nonexistent/env does not exist']);
 });

@@ -14,6 +14,12 @@ export type PushedImageRequest = StartContext & {
   readonly reference: string;
 } & ({ readonly allocId: string } | { readonly namespace: string; readonly jobId: string });
 
+/** An image's archive without its bottom layers, in the formats that Docker's two image stores accept. */
+export interface PartialArchive {
+  readonly classic: AsyncIterable<Buffer>;
+  readonly containerd: AsyncIterable<Buffer>;
+}
+
 /** The source of the images that were pushed to the servers. */
 export interface PushedImages {
   /**
@@ -22,7 +28,7 @@ export interface PushedImages {
    */
   withArchive<T>(
     request: PushedImageRequest,
-    load: (archive: AsyncIterable<Buffer>, partial?: AsyncIterable<Buffer>, bytes?: number) => Promise<T>,
+    load: (archive: AsyncIterable<Buffer>, partial?: PartialArchive, bytes?: number) => Promise<T>,
   ): Promise<T>;
 }
 

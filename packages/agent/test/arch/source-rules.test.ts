@@ -160,6 +160,7 @@ const renamers: Readonly<Record<string, string>> = {
   'engine/embedded/disk.ts': 'the disk interface of the embedded engine',
   'engine/embedded/embedded-engine.ts': 'publishes a synced checkpoint only after its log exists',
   'engine/etcd/managed/member-file.ts': 'moves a data directory aside',
+  'images/push/exports.ts': 'takes a cached directory for one command; its content is verified by digest',
   'storage/migrate-state.ts': 'moves a data directory aside',
   'storage/recover-state.ts': 'moves a data directory aside',
   'migrate/nomad/client/client-migration.ts': "moves Nomad's database aside",

@@ -11,6 +11,7 @@ import { after, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import type { AllocListStub, PushedImage, RunningImage } from '@serai/api';
 import { buildImage } from '#images';
+import { checkBuildExports } from './build-exports.ts';
 import { checkImageIdentity } from './compose-images.ts';
 import { ComposeMachine } from './stage/compose-machine.ts';
 import { eventually, waitTimeoutMs } from './stage/program.ts';
@@ -145,6 +146,14 @@ test('an image is pushed, run, replaced and rolled back, and stays private to it
 
 test('a release changes only the images whose content has changed, and outlasts their registry', () =>
   checkImageIdentity(machine));
+
+test(
+  "the containerd store exports only a build's changed layers, also for two commands at once",
+  {
+    skip: process.env['SERAI_DOCKER_STORE'] !== 'containerd' && 'the classic store has no such exporter',
+  },
+  () => checkBuildExports(machine),
+);
 
 test('a layer is accepted only under its own digest', async () => {
   const { env } = await tenant('uploads');

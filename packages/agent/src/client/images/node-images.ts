@@ -15,7 +15,7 @@ import {
   TaskSet,
   type Timer,
 } from '#base';
-import type { PushedImageRequest, PushedImages } from '#drivers';
+import type { PartialArchive, PushedImageRequest, PushedImages } from '#drivers';
 import {
   BlobFiles,
   type BlobKey,
@@ -80,12 +80,15 @@ export class NodeImages implements PushedImages {
 
   withArchive<T>(
     request: PushedImageRequest,
-    load: (archive: AsyncIterable<Buffer>, partial?: AsyncIterable<Buffer>, bytes?: number) => Promise<T>,
+    load: (archive: AsyncIterable<Buffer>, partial?: PartialArchive, bytes?: number) => Promise<T>,
   ): Promise<T> {
     return this.#using(request, async (image, config, knownLayers) => {
-      const partial = knownLayers > 0 ? this.#files.archive(image, config, knownLayers) : undefined;
+      const partial = {
+        classic: this.#files.archive(image, config, knownLayers),
+        containerd: this.#files.ociArchive(image, config, knownLayers),
+      };
       const bytes = await this.#files.archiveBytes(image, config, knownLayers);
-      return await load(this.#files.archive(image, config), partial, bytes);
+      return await load(this.#files.archive(image, config), knownLayers > 0 ? partial : undefined, bytes);
     });
   }
 

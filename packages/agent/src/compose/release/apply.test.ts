@@ -42,7 +42,7 @@ test('a release is submitted although a move holds its volume', async () => {
   const apply = (reason: string) => {
     const planned = { FailedTGAllocs: { db: { ConstraintFiltered: { [reason]: 1 } } } };
     const session = sessionWith([[routes.jobs.plan, planned]]);
-    return applyRelease(session, { request: {} } as never, { job: { ID: 'shop' }, stack } as never);
+    return applyRelease(session, { request: {} } as never, { job: { ID: 'shop' }, hcl: '', stack } as never);
   };
   assert.ok('unplaced' in (await apply('volume data is on another node')));
   await assert.rejects(apply('volume data is being moved or restored'), /submitted/);
@@ -58,7 +58,11 @@ test("a release is submitted if its volume's writer is stopping", async () => {
       ],
       [routes.jobs.allocations, [{ DesiredStatus, ClientStatus: 'running' }]],
     ]);
-    return applyRelease(session, { request: {}, job: {} } as never, { job: { ID: 'shop' }, stack } as never);
+    return applyRelease(
+      session,
+      { request: {}, job: {} } as never,
+      { job: { ID: 'shop' }, hcl: '', stack } as never,
+    );
   };
   assert.ok('unplaced' in (await apply('run')));
   await assert.rejects(apply('stop'), /submitted/);
@@ -79,7 +83,7 @@ test('a release reports routes that no ingress serves, unless it keeps their ser
     const outcome = await applyRelease(
       session,
       { request: {} } as never,
-      { job, stack, kept, items: new Map() } as never,
+      { job, hcl: stack.hcl, stack, kept, items: new Map() } as never,
     );
     return 'hasUnservedRoutes' in outcome && outcome.hasUnservedRoutes;
   };

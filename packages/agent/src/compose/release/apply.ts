@@ -12,6 +12,7 @@ import {
 } from '@serai/api';
 import { AppError, counted } from '#base';
 import { isIngressTag, jobServices } from '#ingress';
+import { formatHcl } from '#jobspec';
 import { findTaskGroup, isPartlyInEffect, isVolumeRefusal, noIngressNodeWarning, tasksOf } from '#model';
 import { releaseOptionsOf } from '../convert/stack.ts';
 import type { LocalComposeProject } from '../docker/local-docker.ts';
@@ -161,7 +162,7 @@ function submitRelease(
   const { spec, job, hcl, stack, items, pulled, optionallyPulled, kept = [] } = plan;
   const Options = {
     // The job file has all services as the files define them.
-    Source: request.selection ? '' : hcl,
+    Source: request.selection ? '' : formatHcl(hcl),
     KeptGroups: kept,
     // Nobody has accepted the removal of a service that another release adds meanwhile.
     KeepsOtherGroups: true,

@@ -3,7 +3,7 @@
 
 import { featureAttribute, type Input, type Job, type JobSpec } from '@serai/api';
 import { AppError, systemRandom } from '#base';
-import { formatHcl, localFiles, parseJob } from '#jobspec';
+import { localFiles, parseJob } from '#jobspec';
 import {
   allowPathsSetting,
   allVolumesSetting,
@@ -19,7 +19,7 @@ import type { ConvertedStack } from '../convert/stack.ts';
 
 /** The valid job of a Compose project. */
 export interface ComposeJob {
-  /** The formatted job file. */
+  /** The job file. It is not formatted, since most are only parsed. */
   readonly hcl: string;
   readonly spec: Input<JobSpec>;
   /** The job with its defaults. */
@@ -31,7 +31,7 @@ export interface ComposeJob {
 /** Parses the job of a converted Compose project. @throws AppError `invalid` if `job validate` would reject it */
 export function composeJobOf(stack: ConvertedStack, directory: string, namespace = 'default'): ComposeJob {
   const filename = `${stack.job}.nomad.hcl`;
-  const hcl = formatHcl(stack.hcl, filename);
+  const { hcl } = stack;
   const { job: spec } = parseJob(
     { source: hcl, filename, variables: [], varFiles: [], env: {}, strict: true, hcl1: false },
     { random: systemRandom, files: localFiles(directory) },

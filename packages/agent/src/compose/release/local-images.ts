@@ -67,7 +67,17 @@ async function needsLocalPull(
   return undefined;
 }
 
-/** Returns the images of this machine. One without a running engine has none. */
+/** Returns a function that asks once for each name. Services often share an image, and each question starts a command. */
+function oncePerName<T>(ask: (name: string) => Promise<T>): (name: string) => Promise<T> {
+  const answers = new Map<string, Promise<T>>();
+  return (name) => {
+    const answer = answers.get(name) ?? ask(name);
+    answers.set(name, answer);
+    return answer;
+  };
+}
+
+/** Returns the images of this machine, as they are when first asked for. One without a running engine has none. */
 export function localImages(session: ComposeSession): LocalImages {
   const attempt = bestEffortCaller(session);
   const own = "this machine's container engine";
@@ -77,10 +87,10 @@ export function localImages(session: ComposeSession): LocalImages {
     return running;
   };
   return {
-    find: async (name) => {
+    find: oncePerName(async (name) => {
       const engine = await engineOf();
       return engine && (await attempt(own, (options) => inspectImage(name, { ...options, engine })));
-    },
+    }),
     isLocalOnly: async (image) => {
       const isLocal = await attempt(own, (options) => isLocalOnly(image, options), imageExportTimeoutMs);
       if (isLocal === undefined)

@@ -10,7 +10,6 @@ import {
   type LocalImage,
   nodePlatforms,
   type PushProgress,
-  type PushResult,
   pullImage,
   pushEntries,
   pushLocalImage,
@@ -117,18 +116,21 @@ async function buildAndPush(
   };
   const localIds = new Map<string, string>();
   const pushedIds = new Map<string, string>();
-  const push = async (service: string, name: string, image: LocalImage): Promise<PushResult> => {
+  /** Pushes a service's image, and returns its ID on the servers. */
+  const push = async (service: string, name: string, image: LocalImage): Promise<string> => {
     localIds.set(service, image.id);
     const options = { client, name, prefer: storedId(service) ?? name, signal, env };
     // Services often share an image, and Docker's containerd store must export it for each push.
     // There, all platforms of a tag have the same ID.
     const key = `${image.id} ${imagePlatforms.get(service)}`;
     const pushedId = pushedIds.get(key);
+    // The job keeps the image on the servers. Only a build is looked up by its name.
+    if (pushedId && pushedId === storedId(service) && !builds.has(service)) return pushedId;
     const result = pushedId
       ? await commitImage(pushedId, { ...options, name: pushedImageName(name) ?? name })
       : await session.pushing(name, (onProgress) => pushLocalImage(image, { ...options, onProgress }));
     pushedIds.set(key, result.image.ID);
-    return result;
+    return result.image.ID;
   };
 
   await using results = new TemporaryImages();
@@ -142,7 +144,8 @@ async function buildAndPush(
         await buildServiceImage(session, service, { ...build, platform: build.platform ?? platforms[0] }),
       );
     built.set(key, image);
-    images.set(service, (await push(service, build.name, image)).reference);
+    const id = await push(service, build.name, image);
+    images.set(service, pushedReference(pushedImageName(build.name) ?? build.name, id));
   }
 
   for (const [service, source] of imageSources ?? []) {
@@ -154,7 +157,7 @@ async function buildAndPush(
       const image = built.get(key) ?? (await pullPrivate(session, source, platform));
       // On a node, the jobs of other namespaces could run it by its name.
       if (image) built.set(key, node?.isThisMachine ? results.use(image) : image);
-      const id = image ? (await push(service, name, image)).image.ID : source.id;
+      const id = image ? await push(service, name, image) : source.id;
       if (id) images.set(service, pushedReference(`${name}:${storedTagOf(source.tag, true)}`, id));
       continue;
     }
@@ -162,7 +165,7 @@ async function buildAndPush(
     if (source.kind === 'push')
       session.step(`${service}: using this machine's ${source.tag}, which is not from a registry`);
     else session.note(`${service}: keeps the ${source.tag} that the servers store: ${source.why}`);
-    const id = source.kind === 'push' ? (await push(service, name, source.image)).image.ID : source.id;
+    const id = source.kind === 'push' ? await push(service, name, source.image) : source.id;
     const isPrivate = source.kind === 'stored' && isStoredPrivate(source.tag, previous);
     images.set(service, pushedReference(`${name}:${storedTagOf(source.tag, isPrivate)}`, id));
   }

@@ -37,13 +37,32 @@ export interface BuildRequest {
   /** Whether newer base images are pulled. */
   readonly pull?: boolean | undefined;
   readonly noCache?: boolean | undefined;
+  /** The directory of an OCI layout that also gets the image, if BuildKit builds it. */
+  readonly exportTo?: string | undefined;
 }
+
+/** Returns the further outputs of a build. Each is a line of CSV. */
+const exportOutputs = ({ exportTo }: BuildRequest): string[] =>
+  exportTo ? [`type=oci,tar=false,"dest=${exportTo.replaceAll('"', '""')}"`] : [];
+
+/**
+ * Whether the end of a failed build's output blames the export: BuildKit before 0.13 has only one output, and a sandboxed
+ * command or a full disk keeps it from writing.
+ */
+export const isExportFailure = (output: string, directoryName: string): boolean =>
+  /multiple outputs currently unsupported|OCI exporter is not supported|> exporting to oci/.test(output) ||
+  output.includes(directoryName);
 
 /** Returns the flags that `build` and `bake` have in common. */
 export const cacheFlags = ({ pull, noCache }: BuildRequest): string[] => [
   ...(pull ? ['--pull'] : []),
   ...(noCache ? ['--no-cache'] : []),
 ];
+
+function outputFlags(request: BuildRequest): string[] {
+  const outputs = exportOutputs(request);
+  return outputs.length > 0 ? ['type=docker', ...outputs].map((each) => `--output=${each}`) : ['--load'];
+}
 
 /** Returns the flags of an engine's `build` command, whose `help` shows what it can do, and the keys that it can't. */
 export function buildFlags(
@@ -62,7 +81,7 @@ export function buildFlags(
       `--platform=${platform}`,
       ...tags.map((tag) => `--tag=${tag}`),
       // Most builders of buildx keep their result without `--load`, which Docker's legacy builder rejects.
-      ...(help.includes('--load') ? ['--load'] : []),
+      ...(help.includes('--load') ? outputFlags(request) : []),
       ...(file ? [`--file=${file}`] : []),
       ...(target ? [`--target=${target}`] : []),
       ...Object.entries(args).map(([name, value]) => `--build-arg=${name}=${value}`),
@@ -95,18 +114,15 @@ export function readsContext(
 const BakeFile = struct('BakeFile', { target: map(map(any)) });
 
 /** Adapts what `docker compose build --print` has printed: one image for the nodes' platform, with these tags. */
-export function bakeFile(
-  printed: string,
-  { platform, definition }: BuildRequest,
-  tags: readonly string[],
-): string {
+export function bakeFile(printed: string, request: BuildRequest, tags: readonly string[]): string {
+  const { platform, definition } = request;
   const targets = Object.entries(decode(BakeFile, JSON.parse(printed)).target ?? {}).map(([name, target]) => {
     // Compose would take the containers of an image with its labels for its own.
     const labels = Object.entries(target?.['labels'] ?? {}).filter(
       ([key]) => !key.startsWith('com.docker.compose.'),
     );
     const isWanted = name === definition?.service;
-    const output = [isWanted ? 'type=docker' : 'type=cacheonly'];
+    const output = isWanted ? ['type=docker', ...exportOutputs(request)] : ['type=cacheonly'];
     return [
       name,
       {

@@ -3,14 +3,22 @@
 // own `build` command gets the keys that it has flags for.
 
 import { readFile } from 'node:fs/promises';
-import { resolve } from 'node:path';
+import { basename, resolve } from 'node:path';
 import type { Readable } from 'node:stream';
 import { finished } from 'node:stream/promises';
 import { AppError, systemClock, systemRandom } from '#base';
-import { type BuildRequest, bakeFile, buildFlags, cacheFlags, readsContext } from './build-command.ts';
+import {
+  type BuildRequest,
+  bakeFile,
+  buildFlags,
+  cacheFlags,
+  isExportFailure,
+  readsContext,
+} from './build-command.ts';
 import {
   discard,
   type EngineOptions,
+  hasContainerdStore,
   type ImageEngine,
   inspectImage,
   type LocalImage,
@@ -18,8 +26,11 @@ import {
   run,
   runningEngine,
 } from './engine.ts';
+import { BuildExport } from './exports.ts';
 
 const buildRepository = 'serai-build';
+/** Characters of a failed build's last output that are searched for the cause. */
+const failureLength = 2_000;
 
 /** Removes the tags that killed commands have left more than a day ago. */
 async function untagAbandonedBuilds(engine: ImageEngine, options: EngineOptions): Promise<void> {
@@ -57,7 +68,7 @@ async function removeSuperseded(
 }
 
 /** The result of a build. The engine keeps it until it is disposed of, even if another build takes its tag. */
-export type BuiltImage = LocalImage & AsyncDisposable;
+export type BuiltImage = LocalImage & AsyncDisposable & { readonly exported?: BuildExport | undefined };
 
 interface BuildOptions extends EngineOptions {
   /** Receives everything that the build prints. */
@@ -65,6 +76,12 @@ interface BuildOptions extends EngineOptions {
   /** The repository that tracks earlier builds until they can be deleted. Without it, they stay. */
   readonly superseded?: string;
   readonly warn?: (text: string) => void;
+}
+
+interface RunOptions extends BuildOptions {
+  readonly engine: ImageEngine;
+  /** The help of the engine's `build` command, if it is known. */
+  readonly help?: string | undefined;
 }
 
 interface BuildCommand {
@@ -136,7 +153,7 @@ async function needsContexts({ context, dockerfile, target, definition }: BuildR
 async function engineCommand(
   request: BuildRequest,
   tags: readonly string[],
-  options: BuildOptions & { readonly engine: ImageEngine },
+  options: RunOptions,
 ): Promise<BuildCommand> {
   const { context, definition } = request;
   const { engine, warn } = options;
@@ -147,7 +164,7 @@ async function engineCommand(
   const withBuildKit = { DOCKER_BUILDKIT: '1', ...own };
   const hasInputs = inputKeys.some((key) => definition?.flags[key]);
   const env = hasInputs && (await helpWith(withBuildKit).catch(() => '')) ? withBuildKit : own;
-  const help = engine === 'docker' || definition ? await helpWith(env) : '';
+  const help = options.help ?? (engine === 'docker' || definition ? await helpWith(env) : '');
   const { flags, leftOut } = buildFlags(request, tags, help);
   const fix = 'install Docker Compose and buildx';
   // The builder would pull an image with the context's name instead.
@@ -160,36 +177,67 @@ async function engineCommand(
   return { words, input: definition?.inlineDockerfile, env };
 }
 
+/** Runs a build, and again without the export if that is what fails. */
+async function runBuild(request: BuildRequest, tags: readonly string[], options: RunOptions): Promise<void> {
+  const { engine } = options;
+  const baking = engine === 'docker' ? await bakeCommand(request, tags, options) : undefined;
+  const { words, input, env } = baking ?? (await engineCommand(request, tags, options));
+  let lastOutput = '';
+  const onOutput = (chunk: Buffer): void => {
+    lastOutput = (lastOutput + chunk.toString()).slice(-failureLength);
+    options.onOutput(chunk);
+  };
+  const read = (output: Readable): Promise<void> => finished(output.on('data', onOutput));
+  const cwd = request.definition?.directory;
+  try {
+    await run(engine, words, { ...options, env, input, cwd, read, onErrorOutput: onOutput });
+  } catch (error) {
+    options.signal.throwIfAborted();
+    if (!request.exportTo || !isExportFailure(lastOutput, basename(request.exportTo))) throw error;
+    options.warn?.('Docker could not export the build, so it is built again and saved in full');
+    await runBuild({ ...request, exportTo: undefined }, tags, options);
+  }
+}
+
 /** Builds an image. @throws AppError if no engine is running or the build fails */
-export async function buildImage(request: BuildRequest, options: BuildOptions): Promise<BuiltImage> {
-  const { onOutput, superseded } = options;
-  const engine = await runningEngine(options);
+export async function buildImage(request: BuildRequest, given: BuildOptions): Promise<BuiltImage> {
+  const { superseded } = given;
+  const engine = await runningEngine(given);
+  const options = { ...given, engine };
   // Unlike `--iidfile`, a tag also works with a sandboxed command, and keeps the image.
   const ownTag = `${buildRepository}:${systemClock.nowMs()}-${systemRandom.uuid()}`;
-  await untagAbandonedBuilds(engine, options).catch(() => options.signal.throwIfAborted());
-  if (superseded)
-    await markSuperseded(request.tag, superseded, { ...options, engine }).catch(() =>
-      options.signal.throwIfAborted(),
-    );
+  const isPlain = engine === 'docker' && !request.definition;
+  const [help, canExport] = await Promise.all([
+    isPlain ? run(engine, ['build', '--help'], { ...options, read: readText }) : undefined,
+    // The classic store rejects the exporter.
+    engine === 'docker' && hasContainerdStore(options),
+    untagAbandonedBuilds(engine, options).catch(() => {}),
+    superseded && markSuperseded(request.tag, superseded, options).catch(() => {}),
+  ]);
+  options.signal.throwIfAborted();
 
-  const tags = [request.tag, ownTag];
-  const baking = engine === 'docker' ? await bakeCommand(request, tags, options) : undefined;
-  const { words, input, env } = baking ?? (await engineCommand(request, tags, { ...options, engine }));
-  const read = (output: Readable): Promise<void> => finished(output.on('data', onOutput));
-  await run(engine, words, {
-    ...options,
-    env,
-    input,
-    cwd: request.definition?.directory,
-    read,
-    onErrorOutput: onOutput,
-  });
-  if (superseded) await removeSuperseded(engine, superseded, options).catch(() => {});
-
-  const untag = async (): Promise<void> => {
+  const key = JSON.stringify([request.tag, request.platform]);
+  const exported = canExport ? await BuildExport.take(key, options.env) : undefined;
+  const dispose = async (): Promise<void> => {
     // It also runs after an interrupt. A tag that is left only takes space.
     const { signal } = new AbortController();
-    await run(engine, ['rmi', '--', ownTag], { env: options.env, signal, read: discard }).catch(() => {});
+    await Promise.all([
+      run(engine, ['rmi', '--', ownTag], { env: options.env, signal, read: discard }).catch(() => {}),
+      exported?.[Symbol.asyncDispose](),
+    ]);
   };
-  return { ...(await inspectImage(ownTag, { ...options, engine })), [Symbol.asyncDispose]: untag };
+  try {
+    await runBuild({ ...request, exportTo: exported?.directory }, [request.tag, ownTag], {
+      ...options,
+      help,
+    });
+    const [image] = await Promise.all([
+      inspectImage(ownTag, options),
+      superseded && removeSuperseded(engine, superseded, options).catch(() => {}),
+    ]);
+    return { ...image, exported, [Symbol.asyncDispose]: dispose };
+  } catch (error) {
+    await exported?.[Symbol.asyncDispose]();
+    throw error;
+  }
 }

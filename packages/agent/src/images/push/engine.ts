@@ -125,6 +125,13 @@ export interface LocalImage extends ImageConfig {
   readonly digests: readonly string[];
 }
 
+/** Whether Docker keeps its images in containerd, as version 29 does by default. */
+export async function hasContainerdStore(options: EngineOptions): Promise<boolean> {
+  const words = ['info', '--format={{json .DriverStatus}}'];
+  const status = await run('docker', words, { ...options, read: readText }).catch(() => '');
+  return status.includes('io.containerd.snapshotter');
+}
+
 /** Finds a local image. @throws AppError if no engine has it */
 export function inspectImage(image: string, options: EngineOptions): Promise<LocalImage> {
   return withFirstEngine(options, async (engine) => {
@@ -155,6 +162,12 @@ export function exporting<T>(
   );
 }
 
+/** The digests of configurations that were seen in the archives of the containerd store, which shows them nowhere else. */
+const configDigests = new WeakMap<LocalImage, string>();
+
+/** Returns the digest of an image's configuration, or else its ID. That saves a push from exporting it again. */
+export const configDigestOf = (image: LocalImage): string => configDigests.get(image) ?? image.id;
+
 /** Whether the engine has neither pulled an image from a registry nor pushed it to one. */
 export async function isLocalOnly(image: LocalImage, options: EngineOptions): Promise<boolean> {
   const { engine, id, digests } = image;
@@ -164,9 +177,14 @@ export async function isLocalOnly(image: LocalImage, options: EngineOptions): Pr
   // Docker's containerd store gives every image a digest too. Only an archive's index names the registries that have it.
   const read = async (output: Readable): Promise<boolean> => {
     let isLocal = false;
-    for await (const { path, sizeBytes, content } of readTar(output.iterator({ destroyOnReturn: false })))
-      if (path === 'index.json' && sizeBytes <= maxInspectBytes)
+    for await (const { path, sizeBytes, content } of readTar(output.iterator({ destroyOnReturn: false }))) {
+      if (sizeBytes > maxInspectBytes) continue;
+      if (path === 'index.json')
         isLocal = !(await text(content)).includes('"containerd.io/distribution.source.');
+      if (path !== 'manifest.json') continue;
+      const config = /"Config":"blobs\/sha256\/([\da-f]{64})"/.exec(await text(content))?.[1];
+      if (config) configDigests.set(image, `sha256:${config}`);
+    }
     await discard(output);
     return isLocal;
   };

@@ -59,7 +59,7 @@ export interface SourceLayer {
 }
 
 /** An image to push. */
-interface PushSource {
+export interface PushSource {
   readonly config: Buffer;
   readonly layers: readonly string[];
   /** Yields each wanted layer once, in any order. */

@@ -9,7 +9,9 @@ import { imagePlatformError, isImageDigest, pushedImageName, shortDigest } from 
 import { type ArchivedImage, ImageArchive, unreadableArchive } from '../archive/image-archive.ts';
 import { filesConfig, parseImageConfig } from '../archive/image-config.ts';
 import { checkUnchanged, listFiles, type PackedEntry, type PushedPath, packFiles } from '../files.ts';
-import { type EngineOptions, exporting, inspectImage, type LocalImage } from './engine.ts';
+import type { BuiltImage } from './build.ts';
+import { configDigestOf, type EngineOptions, exporting, inspectImage, type LocalImage } from './engine.ts';
+import type { BuildExport } from './exports.ts';
 import {
   commitImage,
   missingBlobs,
@@ -34,14 +36,39 @@ async function prepare(given: PushOptions): Promise<PushOptions & { readonly pla
 
 type Prepared = Awaited<ReturnType<typeof prepare>>;
 
-/** Pushes an image of the local Docker or Podman. It is saved to a temporary file unless the servers have all of it. */
+/** Pushes a build from its export. Returns undefined if that is incomplete or damaged. */
+async function pushExported(
+  image: LocalImage,
+  exported: BuildExport,
+  options: Prepared,
+): Promise<PushResult | undefined> {
+  const source = await exported.read(image);
+  if (!source) return undefined;
+  const mismatch = imagePlatformError(image.platform, options.platforms);
+  if (mismatch !== undefined) throw new AppError('invalid', mismatch);
+  try {
+    return await push(source, options);
+  } catch (error) {
+    if (options.signal.aborted || !(await exported.dropDamaged())) throw error;
+    return undefined;
+  }
+}
+
+/**
+ * Pushes an image of the local Docker or Podman. It is saved to a temporary file unless its build has exported it, or the
+ * servers have all of it.
+ */
 export async function pushLocalImage(
-  image: string | LocalImage,
+  image: string | (LocalImage & Pick<BuiltImage, 'exported'>),
   given: PushOptions & EngineOptions,
 ): Promise<PushResult> {
   const options = await prepare(given);
   const local = typeof image === 'string' ? await inspectImage(image, given) : image;
-  const { engine, id, layers } = local;
+  const exported = typeof image === 'string' ? undefined : image.exported;
+  const result = exported && (await pushExported(local, exported, options));
+  if (result) return result;
+  const { engine, layers } = local;
+  const id = configDigestOf(local);
   const digests = [...new Set([id, ...layers])];
   if (digests.every(isImageDigest) && (await missingBlobs(digests, options)).size === 0)
     return await commitImage(id, options);

@@ -3,6 +3,7 @@
 // compressed with gzip and named by the digest of its uncompressed content. A file appears only once it is verified and
 // synced, and never changes.
 
+import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { open, readdir, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
@@ -23,6 +24,7 @@ import { isImageDigest, shortDigest } from '#model';
 import { archiveEnd, tarFile } from '../archive/image-archive.ts';
 import { type ImageConfig, maxImageConfigBytes, parseImageConfig } from '../archive/image-config.ts';
 import { digested, isGzip, through } from '../archive/layer-digests.ts';
+import { layoutPath, ociArchiveEnd, type StoredBlob } from '../archive/oci-layout.ts';
 
 /** Bytes that are written between two checks of the free space. */
 const checkEveryBytes = 8 * 1024 * 1024;
@@ -76,6 +78,8 @@ async function* verified(file: AsyncIterable<Uint8Array>, digest: string): Async
 export class BlobFiles {
   readonly #directory: string;
   readonly #diskSpace: (directory: string) => Promise<DiskSpace>;
+  /** The digests and sizes of the compressed files by path, as far as this process has written or read them. */
+  readonly #stored = new Map<string, StoredBlob>();
 
   /** The directory is created with the first blob. */
   constructor(directory: string, diskSpace: (directory: string) => Promise<DiskSpace> = fileSystemUsage) {
@@ -91,8 +95,17 @@ export class BlobFiles {
   async write(key: BlobKey, file: AsyncIterable<Uint8Array>): Promise<number> {
     const path = this.#path(key);
     await makeDurableDirectory(dirname(path), 0o700);
-    await writeFileAtomic(path, this.#whileThereIsRoom(verified(file, key.digest)));
-    return (await stat(path)).size;
+    const hash = createHash('sha256');
+    async function* hashed(): AsyncGenerator<Uint8Array> {
+      for await (const piece of file) {
+        hash.update(piece);
+        yield piece;
+      }
+    }
+    await writeFileAtomic(path, this.#whileThereIsRoom(verified(hashed(), key.digest)));
+    const { size } = await stat(path);
+    this.#stored.set(path, { digest: `sha256:${hash.digest('hex')}`, size });
+    return size;
   }
 
   /** Reads a part of a blob's file. Returns undefined if there is none. */
@@ -131,14 +144,18 @@ export class BlobFiles {
   async *archive(image: BlobKey, { layers }: ImageConfig, omitted = 0): AsyncGenerator<Buffer> {
     const nameOf = (digest: string): string => digest.replace(':', '-');
     yield tarFile('config', await this.#configBytes(image));
-    for (const digest of new Set(layers.slice(omitted))) {
-      const path = this.#path({ ...image, digest });
-      const { size: sizeBytes } = await stat(path);
-      yield tarFileHeader({ path: nameOf(digest), sizeBytes, mode: 0o644 });
-      yield* createReadStream(path, { highWaterMark: partBytes }) as AsyncIterable<Buffer>;
-      yield tarPadding(sizeBytes);
-    }
+    for (const digest of new Set(layers.slice(omitted)))
+      yield* this.#tarEntry({ ...image, digest }, nameOf(digest));
     yield archiveEnd('config', layers.map(nameOf));
+  }
+
+  /** Streams the same as an OCI archive. Docker's containerd store accepts missing layers only in that format. */
+  async *ociArchive(image: BlobKey, { layers }: ImageConfig, omitted = 0): AsyncGenerator<Buffer> {
+    const stored: StoredBlob[] = [];
+    for (const digest of layers) stored.push(await this.#storedBlob({ ...image, digest }));
+    for (const key of [...new Set(layers.slice(omitted))].map((digest) => ({ ...image, digest })))
+      yield* this.#tarEntry(key, layoutPath(await this.#storedBlob(key)));
+    yield ociArchiveEnd(await this.#configBytes(image), stored);
   }
 
   /** Returns the size of the layers' files in `archive`. */
@@ -163,6 +180,7 @@ export class BlobFiles {
 
   async remove(key: BlobKey): Promise<void> {
     await rm(this.#path(key), { force: true });
+    this.#stored.delete(this.#path(key));
   }
 
   async list(): Promise<BlobKey[]> {
@@ -175,6 +193,24 @@ export class BlobFiles {
   async removeIncomplete(): Promise<void> {
     for (const { namespace, name } of await this.#entries())
       if (name.endsWith('.tmp')) await rm(join(this.#directory, namespace, name), { force: true });
+  }
+
+  async *#tarEntry(key: BlobKey, name: string): AsyncGenerator<Buffer> {
+    const { size: sizeBytes } = await stat(this.#path(key));
+    yield tarFileHeader({ path: name, sizeBytes, mode: 0o644 });
+    yield* createReadStream(this.#path(key), { highWaterMark: partBytes }) as AsyncIterable<Buffer>;
+    yield tarPadding(sizeBytes);
+  }
+
+  async #storedBlob(key: BlobKey): Promise<StoredBlob> {
+    const path = this.#path(key);
+    const known = this.#stored.get(path);
+    if (known) return known;
+    const hash = createHash('sha256');
+    for await (const piece of createReadStream(path, { highWaterMark: partBytes })) hash.update(piece);
+    const blob = { digest: `sha256:${hash.digest('hex')}`, size: (await stat(path)).size };
+    this.#stored.set(path, blob);
+    return blob;
   }
 
   #configBytes(key: BlobKey): Promise<Buffer> {

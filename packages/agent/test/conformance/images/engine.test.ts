@@ -6,6 +6,9 @@ import { mkdtempDisposable, readFile, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { type Job, routes } from '@serai/api';
+import { systemClock } from '#base';
+import { composeJobOf, convertCompose } from '#compose';
 import {
   archiveEnd,
   type BuildRequest,
@@ -17,6 +20,8 @@ import {
   tarFile,
 } from '#images';
 import { digestOf, mockImage } from '#testing';
+import { localImages } from '../../../src/compose/release/local-images.ts';
+import { pushProject } from '../../../src/compose/release/push.ts';
 import { filesIn, scene } from './scene.ts';
 
 /** Installs commands that record their arguments and then run these scripts. No other program is on the path. */
@@ -125,6 +130,98 @@ test('an engine saves straight to the file, and through a pipe only if it cannot
   };
   assert.deepEqual([await savesWith(':'), await savesWith('exit 1'), await savesWith('exit 0')], [1, 2, 2]);
   await assert.rejects(savesWith('echo part; echo no space >&2; exit 1'), /docker save failed: no space/);
+});
+
+test('only the containerd store exports a build, and a builder that cannot builds without', async () => {
+  await using directory = await mkdtempDisposable(join(tmpdir(), 'serai-engine-'));
+  const outputsOf = async (store: string, failure: string): Promise<unknown[]> => {
+    await writeFile(join(directory.path, 'calls'), '');
+    const { options, calls } = await engines(directory.path, {
+      docker: `case "$*" in info*) echo ${store};; *--help) echo --load;; image\\ *) echo '[{"Id":"abc"}]';; *type=oci*) echo ${failure} >&2; exit 1;; esac`,
+    });
+    const env = { ...options.env, XDG_CACHE_HOME: directory.path };
+    const isBuilt = await buildImage(request, { ...options, env, onOutput: () => {} }).then(
+      () => true,
+      () => false,
+    );
+    return [isBuilt, ...(await calls()).flatMap((call) => /--load|type=oci/.exec(call)?.[0] ?? [])];
+  };
+  const containerd = 'io.containerd.snapshotter.v1';
+  assert.deepEqual(await outputsOf('extfs', ''), [true, '--load']);
+  assert.deepEqual(await outputsOf(containerd, 'multiple outputs currently unsupported'), [
+    true,
+    'type=oci',
+    '--load',
+  ]);
+  assert.deepEqual(await outputsOf(containerd, 'process did not complete successfully'), [false, 'type=oci']);
+});
+
+test('services that already run their shared image cost no commit each', async (t) => {
+  const { shop, directory } = await scene(t);
+  const image = mockImage(['one']);
+  await shop.push('earlier', image);
+  const local = {
+    engine: 'docker',
+    id: image.id,
+    digests: [],
+    platform: 'linux/amd64',
+    layers: [digestOf('one')],
+  } as const;
+  const names = Array.from({ length: 30 }, (_, at) => `s${at}`);
+  const text = JSON.stringify({
+    name: 'shop',
+    services: Object.fromEntries(names.map((name) => [name, { image: 'mine:1' }])),
+  });
+  const imageSources = new Map(
+    names.map((name) => [name, { kind: 'push', tag: 'mine:1', image: local } as const]),
+  );
+  const session = {
+    ...(await engines(directory, {})).options,
+    client: shop.client,
+    step: () => {},
+    pushing: (_: string, push: (onProgress: () => void) => unknown) => push(() => {}),
+  } as never;
+  const value = t.mock.method(shop.client, 'value');
+  const push = async (job?: Job) => {
+    value.mock.resetCalls();
+    const pushed = await pushProject(session, convertCompose({ text }), { job, imageSources });
+    const commits = value.mock.calls.filter((call) => call.arguments[0] === routes.images.commit).length;
+    return { pushed, commits };
+  };
+  const first = await push();
+  const second = await push(composeJobOf(convertCompose({ text, pushed: first.pushed }), '.').job);
+  assert.deepEqual([first.commits, second.commits, second.pushed], [30, 1, first.pushed]);
+});
+
+test('a release inspects an image once, however many services have it', async () => {
+  await using directory = await mkdtempDisposable(join(tmpdir(), 'serai-engine-'));
+  const { options, calls } = await engines(directory.path, { docker: `echo '[{"Id":"abc"}]'` });
+  const local = localImages({ ...options, clock: systemClock } as never);
+  for (const name of ['web:1', 'db:1', 'web:1']) assert.equal((await local.find(name))?.id, 'sha256:abc');
+  assert.deepEqual(await calls(), [
+    'docker version',
+    'docker image inspect -- web:1',
+    'docker image inspect -- db:1',
+  ]);
+});
+
+test('an unchanged image of the containerd store is saved once, to find out where it is from', async (t) => {
+  const { shop, directory } = await scene(t);
+  const image = mockImage(['one']);
+  await shop.push('web:1', image);
+  await writeFile(join(directory, 'saved.tar'), archiveEnd(`blobs/${image.id.replace(':', '/')}`, []));
+  const { options, calls } = await engines(directory, { docker: `/bin/cat '${directory}/saved.tar'` });
+  const id = digestOf('manifest');
+  const local = {
+    engine: 'docker',
+    id,
+    digests: [`web@${id}`],
+    platform: 'linux/amd64',
+    layers: [digestOf('one')],
+  } as const;
+  await isLocalOnly(local, options);
+  const pushed = await pushLocalImage(local, { ...options, client: shop.client, name: 'web:1' });
+  assert.deepEqual([pushed.image.ID, await calls()], [image.id, [`docker save -- ${id}`]]);
 });
 
 test('buildx is told to load its result, and an earlier build never stands in for it', async () => {

@@ -132,7 +132,7 @@ test('a partial archive lacks only the bottom layers that the node had for the s
     return await cache.withArchive(request, async (_, partial) => {
       if (!partial) return undefined;
       const paths: string[] = [];
-      for await (const { path } of readTar(partial)) paths.push(path.replace('-', ':'));
+      for await (const { path } of readTar(partial.classic)) paths.push(path.replace('-', ':'));
       return paths.filter((path) => path.startsWith('sha256:'));
     });
   };

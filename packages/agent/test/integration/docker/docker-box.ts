@@ -100,11 +100,14 @@ function removeTree(path: string): void {
 
 export class DockerDaemon {
   readonly socket: string;
+  /** The directory of the daemon's own files. */
+  readonly #home: string;
   #storeFlags: readonly string[] = [];
   #stop: (() => Promise<void>) | undefined;
 
-  private constructor(socket: string) {
-    this.socket = socket;
+  private constructor(directory: string) {
+    this.#home = directory;
+    this.socket = join(directory, 'docker.sock');
   }
 
   get endpoint(): string {
@@ -113,7 +116,7 @@ export class DockerDaemon {
 
   /** Starts a daemon with the image `serai/test:1`, which has a shell and the usual utilities. */
   static async start(): Promise<DockerDaemon> {
-    const daemon = new DockerDaemon(join(boxHome(), 'docker.sock'));
+    const daemon = new DockerDaemon(boxHome());
     if (wantsContainerd()) {
       const { bin, env, flags } = installCurrentDocker(daemon.userHome);
       const DOCKER_CONFIG = join(daemon.userHome, '.docker');
@@ -128,6 +131,19 @@ export class DockerDaemon {
       daemon.import(root, 'serai/test:1');
     }
     return daemon;
+  }
+
+  /** Starts a second daemon with the same store and image, which stands for a developer's machine. */
+  async startBuilder(): Promise<DockerDaemon> {
+    const builder = new DockerDaemon(this.directory('builder'));
+    mkdirSync(builder.#home);
+    // Without a bridge of its own, it would delete the first daemon's.
+    execFileSync('ip', ['link', 'add', 'builder0', 'type', 'bridge']);
+    execFileSync('ip', ['address', 'add', '10.78.0.1/24', 'dev', 'builder0']);
+    builder.#storeFlags = [...this.#storeFlags, '--bridge=builder0'];
+    await builder.run();
+    builder.import(this.imageRoot, 'serai/test:1');
+    return builder;
   }
 
   /** The home directory for commands that use this daemon. */
@@ -147,14 +163,14 @@ export class DockerDaemon {
 
   /** Starts the daemon, or restarts it after `stop`. */
   async run(): Promise<void> {
-    const at = home ?? '';
+    const at = this.#home;
     const log = openSync(join(at, 'dockerd.log'), 'a');
     const flags = {
       'data-root': join(at, 'data'),
       'exec-root': join(at, 'exec'),
       pidfile: join(at, 'pid'),
       host: this.endpoint,
-      'cgroup-parent': `/${basename(at)}`,
+      'cgroup-parent': `/${basename(home ?? '')}`,
       iptables: 'false',
       ip6tables: 'false',
       'ip-masq': 'false',
@@ -230,7 +246,7 @@ export class DockerDaemon {
     while (!(await this.#answers())) {
       if (hasEnded() || systemClock.monotonicMs() > deadline)
         throw new Error(
-          `dockerd does not start: ${readFileSync(join(home ?? '', 'dockerd.log'), 'utf8').slice(-2000)}`,
+          `dockerd does not start: ${readFileSync(join(this.#home, 'dockerd.log'), 'utf8').slice(-2000)}`,
         );
       await systemClock.sleep(20);
     }

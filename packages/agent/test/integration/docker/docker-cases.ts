@@ -596,8 +596,8 @@ test('a container with secret variables runs the command line that Docker would 
   assert.deepEqual(await run({ entrypoint: ['absent'] }, secret), missing);
 });
 
-test('the classic store loads only the changed layers of a pushed image, and gets all if it lacks others', async (t) => {
-  assert.equal(await checkPartialLoads(t, daemon), isClassic());
+test('the daemon loads only the changed layers of a pushed image, and gets all if it lacks others', async (t) => {
+  assert.equal(await checkPartialLoads(t, daemon), true);
 });
 
 if (!isClassic()) {

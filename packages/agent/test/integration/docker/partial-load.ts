@@ -5,6 +5,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
 import type { TestContext } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { tarEnd } from '#base';
@@ -39,7 +40,11 @@ export async function checkPartialLoads(
         yield* files.archive(image, config);
       }
       isPartial = true;
-      return await load(complete(), files.archive(image, config, config.layers.length - 1));
+      const omitted = config.layers.length - 1;
+      return await load(complete(), {
+        classic: files.archive(image, config, omitted),
+        containerd: files.ociArchive(image, config, omitted),
+      });
     },
   };
   const docker = new DockerFixture(t, { endpoint, pushedImages });
@@ -55,5 +60,18 @@ export async function checkPartialLoads(
     return isPartial;
   };
   assert.equal(await runsFromPartial('old', 'first'), false, 'the engine lacks a layer');
-  return await runsFromPartial('old', 'second');
+  const sufficed = await runsFromPartial('old', 'second');
+
+  // The image has the same ID whichever archive it comes from.
+  const count = (): number =>
+    new Set(String(execFileSync('docker', ['-H', endpoint, 'images', '-aq'])).split('\n')).size;
+  const before = count();
+  const { id } = mockImage([shell, layerWith('library', 'old'), layerWith('code', 'second')], {
+    architecture,
+  });
+  const image = { namespace, digest: id };
+  const input = await buffer(files.archive(image, await files.config(image)));
+  execFileSync('docker', ['-H', endpoint, 'load'], { input });
+  assert.equal(count(), before);
+  return sufficed;
 }

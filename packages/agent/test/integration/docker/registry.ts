@@ -18,7 +18,7 @@ export async function startRegistry(home: string, port = 5000): Promise<string> 
   writeFileSync(users, `${registryUser.username}:${hashSync(registryUser.password, 4)}\n`);
   const config = {
     version: '0.1',
-    storage: { inmemory: {}, delete: { enabled: true } },
+    storage: { filesystem: { rootdirectory: join(home, 'blobs') }, delete: { enabled: true } },
     http: { addr: address },
     auth: { htpasswd: { realm: 'test', path: users } },
     log: { level: 'error' },

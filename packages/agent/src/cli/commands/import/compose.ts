@@ -15,6 +15,7 @@ import {
   readLocalDockerSettings,
   shownFindings,
 } from '#compose';
+import { formatHcl } from '#jobspec';
 import { type CommandContext, defineCommand } from '../../command.ts';
 import type { Flags } from '../../flags.ts';
 import { composeConversionFlags, readComposeProject } from '../compose/project.ts';
@@ -73,7 +74,7 @@ use "serai compose up".`,
     const secretsPath = resolve(context.cwd, secretsFile);
     if (stack.secrets !== undefined && !flags.bool('force'))
       await refuseOtherSecrets(secretsPath, stack.secrets);
-    const out = await written(context, flags, { job, hcl });
+    const out = await written(context, flags, { job, hcl: formatHcl(hcl) });
     if (stack.secrets !== undefined) {
       // An existing file would keep its mode.
       await rm(secretsPath, { force: true });

@@ -26,11 +26,15 @@ interface Wanted {
   readonly what: string;
 }
 
-/** Sends an archive with one untagged image to the daemon, and returns the image's ID. */
+/**
+ * Sends an archive with one untagged image to the daemon, and returns the image's ID. `onListed` gets it as soon as the
+ * daemon has the image, which the containerd store keeps even if it then fails to unpack it.
+ */
 export async function loadImage(
   engine: EngineClient,
   archive: Iterable<Buffer> | AsyncIterable<Buffer>,
   call: Pick<EngineRequest, 'what' | 'signal'>,
+  onListed?: (id: string) => Promise<void>,
 ): Promise<string> {
   const stream = Readable.from(archive, { objectMode: false });
   try {
@@ -39,7 +43,12 @@ export async function loadImage(
     for await (const line of jsonLines(response)) {
       const { error, stream: text } = decode(ProgressLine, line);
       if (error) throw new AppError('invalid', `${call.what} failed: ${error}`);
-      id ??= /^Loaded image.*(sha256:[0-9a-f]{64})/.exec(text)?.[1];
+      // The containerd store reports this as ordinary output.
+      if (text.startsWith('Error unpacking image'))
+        throw new AppError('invalid', `${call.what} failed: ${text.trim()}`);
+      if (id !== undefined) continue;
+      id = /^Loaded image.*(sha256:[0-9a-f]{64})/.exec(text)?.[1];
+      if (id !== undefined) await onListed?.(id);
     }
     if (id === undefined)
       throw new AppError('invalid', `${call.what} failed: the daemon reported no image ID`);

@@ -289,11 +289,9 @@ export class ImageProvider {
     context.report('Loading image', { archive });
     const what = `the archive ${JSON.stringify(archive)}`;
     await requireImageSpace(this.#engine, (await file.stat()).size, what);
-    const id = await loadImage(this.#engine, untaggedArchive(file, { image, what }), {
-      what: `loading the image from ${JSON.stringify(archive)}`,
-      signal: context.signal,
+    const call = { what: `loading the image from ${JSON.stringify(archive)}`, signal: context.signal };
+    return await loadImage(this.#engine, untaggedArchive(file, { image, what }), call, async (id) => {
+      if (!preloaded.has(id)) await this.#owners.add(id, [task.owner.namespace]);
     });
-    if (!preloaded.has(id)) await this.#owners.add(id, [task.owner.namespace]);
-    return id;
   }
 }

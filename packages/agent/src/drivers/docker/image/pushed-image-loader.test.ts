@@ -16,19 +16,28 @@ import { PushedImageLoader } from './pushed-image-loader.ts';
 const id = digestOf('image');
 const bytes = (content: string): Readable => Readable.from([Buffer.from(content)]);
 
-test('a daemon gets all layers only if it rejects the changed ones alone', async ({ signal }) => {
-  for (const expected of [['changed'], ['changed', 'all']]) {
+test('a daemon gets all layers only if it rejects the changed ones alone, or fails to unpack them', async ({
+  signal,
+}) => {
+  const listed = JSON.stringify({ stream: `Loaded image ID: ${id}` });
+  const notUnpacked = JSON.stringify({ stream: `Error unpacking image ${id}: content not found` });
+  for (const expected of [['classic'], ['classic', 'all'], ['containerd'], ['containerd', 'all']]) {
+    const isClassic = expected[0] === 'classic';
     const sent: string[] = [];
     const open = async (_method: string, _path: string, { stream }: { readonly stream: Readable }) => {
       sent.push(await text(stream));
-      const isLoaded = sent.at(-1) === expected.at(-1);
-      return bytes(JSON.stringify(isLoaded ? { stream: `Loaded image ID: ${id}` } : { error: 'no layer' }));
+      if (sent.at(-1) === expected.at(-1)) return bytes(listed);
+      return bytes(isClassic ? JSON.stringify({ error: 'no layer' }) : `${listed}\n${notUnpacked}\n`);
     };
+    const read = async () => ({
+      DriverStatus: isClassic ? null : [['driver-type', 'io.containerd.snapshotter.v1']],
+    });
+    const partial = { classic: bytes('classic'), containerd: bytes('containerd') };
     const owners = new ImageOwners(undefined);
     const loader = new PushedImageLoader({
-      engine: { open } as unknown as EngineClient,
+      engine: { open, read } as unknown as EngineClient,
       clock: new VirtualClock(),
-      pushedImages: { withArchive: (_, load) => load(bytes('all'), bytes('changed')) },
+      pushedImages: { withArchive: (_, load) => load(bytes('all'), partial) },
       owners,
       cached: async () => undefined,
       preloaded: async () => new Set<string>(),

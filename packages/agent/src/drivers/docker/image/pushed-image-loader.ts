@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Loads the images that were pushed to the servers into the daemon. No registry is ever asked for one.
 
-import { str, struct } from '@serai/api';
+import { list, str, struct } from '@serai/api';
 import { AppError, type Clock, KeyedSemaphore, Semaphore } from '#base';
 import { type DockerTaskConfig, parsePushedReference } from '#model';
 import type { StartContext, TaskStart } from '../../contract.ts';
@@ -20,6 +20,13 @@ const maxPushedImageLoads = 8;
 const suspicionMs = 7 * 86_400_000;
 
 const Listed = struct('Listed', { Id: str });
+const StoreInfo = struct('StoreInfo', { DriverStatus: list(list(str)) });
+
+async function hasContainerdStore(engine: EngineClient): Promise<boolean> {
+  const call = { what: 'finding the image store' };
+  const info = await engine.read(StoreInfo, 'GET', '/info', call).catch(() => undefined);
+  return String(info?.DriverStatus).includes('io.containerd.snapshotter');
+}
 
 interface LoaderDependencies {
   readonly engine: EngineClient;
@@ -140,13 +147,16 @@ export class PushedImageLoader {
         using _recorded = await this.#unfinished.begin(id);
         context.report('Loading image', { image: reference });
         const call = { what: `loading the image ${name}`, signal };
-        // Docker's classic store opens only the files of the layers that it lacks. Other stores need them all.
-        let loaded = partial && (await loadImage(engine, partial, call).catch(() => undefined));
+        const own = async (listed: string): Promise<void> => {
+          if (!preloaded.has(listed)) await owners.add(listed, [namespace]);
+        };
+        // Docker opens only the files of the layers that it lacks. Podman may need them all.
+        const changed = partial?.[(await hasContainerdStore(engine)) ? 'containerd' : 'classic'];
+        let loaded = changed && (await loadImage(engine, changed, call, own).catch(() => undefined));
         if (loaded === undefined) {
           signal.throwIfAborted();
-          loaded = await loadImage(engine, archive, call);
+          loaded = await loadImage(engine, archive, call, own);
         }
-        if (!preloaded.has(loaded)) await owners.add(loaded, [namespace]);
         if (loaded !== id) this.#daemonIds.set(id, loaded);
         return loaded;
       });

@@ -24,6 +24,8 @@ const maxSeconds: Readonly<Record<string, number>> = {
   peer: 900,
   c2m: 900,
   release: 900,
+  'release-containerd': 1_800,
+  'dispatch-queue': 5_400,
   'many-services': 2_400,
   backup: 1_800,
   'cli-start': 600,
@@ -34,7 +36,17 @@ const maxSeconds: Readonly<Record<string, number>> = {
 };
 const defaultMaxSeconds = 180;
 /** Benchmarks that boot machines of their own, which have no route out and can't be nested in `runIsolated`. */
-const selfIsolated = ['rest', 'c2m', 'release', 'many-services', 'backup', 'cli-start', 'cluster-network'];
+const selfIsolated = [
+  'rest',
+  'c2m',
+  'release',
+  'release-containerd',
+  'dispatch-queue',
+  'many-services',
+  'backup',
+  'cli-start',
+  'cluster-network',
+];
 /** A result counts as measured under load if other processes used more than this many cores on average. */
 const maxForeignCores = 0.2;
 /** Milliseconds per tick of the times in /proc/<pid>/stat. */
@@ -50,6 +62,7 @@ const programs: Readonly<Record<string, readonly string[]>> = {
   ingress: ['caddy', 'h2load'],
   dns: ['dnsmasq'],
   release: ['dockerd'],
+  'release-containerd': ['docker-registry', 'busybox'],
   'many-services': ['dockerd', 'busybox'],
   'cluster-network': ['wg', 'iperf3'],
 };

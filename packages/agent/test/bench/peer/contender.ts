@@ -181,16 +181,16 @@ ${security.config}`;
 
   /** Measures GET requests per second, and per second of the agent's CPU time. Without TLS, wrk sends them. */
   async rate(path: string, seconds: number): Promise<{ readonly wall: number; readonly cpu: number }> {
-    const before = this.#cpuSeconds();
+    const before = this.cpuSeconds();
     const load = { port, path, seconds };
     const { requests, perSecond } = await (this.#tls
       ? sendHttpLoad({ ...load, token: this.token, tls: this.#tls })
       : sendWrkLoad(load));
-    return { wall: perSecond, cpu: requests / (this.#cpuSeconds() - before) };
+    return { wall: perSecond, cpu: requests / (this.cpuSeconds() - before) };
   }
 
-  /** The first field of schedstat is a thread's time on a CPU, in nanoseconds. */
-  #cpuSeconds(): number {
+  /** Returns the agent's CPU time. The first field of schedstat is a thread's time on a CPU, in nanoseconds. */
+  cpuSeconds(): number {
     return globSync(`/proc/${this.#process?.pid}/task/*/schedstat`).reduce(
       (sum, path) => sum + Number.parseInt(readFileSync(path, 'latin1'), 10) / 1e9,
       0,

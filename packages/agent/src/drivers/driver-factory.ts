@@ -18,6 +18,8 @@ export type PushedImageRequest = StartContext & {
 export interface PartialArchive {
   readonly classic: AsyncIterable<Buffer>;
   readonly containerd: AsyncIterable<Buffer>;
+  /** The size of the whole archive, which is loaded if the daemon lacks a layer. */
+  readonly wholeBytes: number;
 }
 
 /** The source of the images that were pushed to the servers. */

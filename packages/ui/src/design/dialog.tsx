@@ -2,7 +2,7 @@
 // Modal dialogs. A confirmation describes the impact first and never focuses the confirm button.
 
 import { type ComponentChildren, createContext, type JSX } from 'preact';
-import { useContext, useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { useContext, useEffect, useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { designStrings as strings } from '../strings/design.ts';
 import { Button } from './button.tsx';
 import { Field, FieldProblems } from './field.tsx';
@@ -24,6 +24,10 @@ interface DialogProps {
   readonly onSubmit?: () => void;
   /** Hides the content. */
   readonly isStale?: boolean;
+  /** Its content can't be shown again, so neither a click beside it nor a second Enter closes it. */
+  readonly isShownOnce?: boolean;
+  /** Puts the focus into its first text field once that is shown. */
+  readonly focusesField?: boolean;
 }
 
 /** A modal dialog with a title, a close button and an optional footer. */
@@ -35,6 +39,8 @@ export function Dialog({
   wide,
   onSubmit,
   isStale,
+  isShownOnce,
+  focusesField,
 }: DialogProps): JSX.Element {
   const [isEdited, setEdited] = useState(false);
   const Body = onSubmit ? 'form' : 'div';
@@ -45,6 +51,11 @@ export function Dialog({
     if (!dialog?.open) dialog?.showModal();
     return () => dialog?.close();
   }, []);
+  useEffect(() => {
+    const first = isShownOnce ? 'button' : focusesField && ':is(input:not([type=checkbox]), textarea)';
+    if (first && !isStale && !isEdited)
+      container.current?.querySelector<HTMLElement>(`.dialog-content ${first}`)?.focus();
+  }, [isStale]);
   return (
     <dialog
       ref={container}
@@ -55,7 +66,7 @@ export function Dialog({
         onClose();
       }}
       // A stray click beside the dialog must not discard what was typed.
-      closedby={isEdited ? 'closerequest' : 'any'}
+      closedby={isEdited || isShownOnce ? 'closerequest' : 'any'}
       onInput={() => setEdited(true)}
     >
       <Body
@@ -144,6 +155,8 @@ export function ConfirmDialog(props: ConfirmProps): JSX.Element {
     alert.current?.parentElement?.querySelector('[role=alert]')?.scrollIntoView({ block: 'center' });
     if (props.disabledReason !== undefined) setFailure('');
   }, [failure]);
+  // A request can't be taken back, and its failure must be seen.
+  const close = (): void => (busy ? undefined : props.onClose());
   const run = async (): Promise<void> => {
     setBusy(true);
     setFailure('');
@@ -159,13 +172,16 @@ export function ConfirmDialog(props: ConfirmProps): JSX.Element {
   return (
     <Dialog
       title={props.title}
-      onClose={props.onClose}
+      onClose={close}
+      focusesField={props.danger !== true}
       onSubmit={() => void run()}
       wide={props.wide === true}
       isStale={isStale}
       footer={
         <>
-          <Button onClick={props.onClose}>{strings.cancel}</Button>
+          <Button onClick={close} disabledReason={busy ? strings.underWay : undefined}>
+            {strings.cancel}
+          </Button>
           <Button
             kind={props.danger ? 'danger' : 'main'}
             type="submit"

@@ -17,7 +17,7 @@ const backoffFactor = 4;
 /** Polling slows down to this share of the time since the last event, write or input, so that an idle tab is quiet. */
 const idleShare = 0.5;
 /** It slows down to at most this multiple of its interval. */
-const maxSlowdown = 12;
+const maxSlowdown = 3;
 const retryMs = [1000, 2000, 5000, 10_000] as const;
 
 /** The latest value and error of an API response that the web UI refreshes automatically. */

@@ -47,6 +47,7 @@ export const backupStrings = {
   started: { run: 'The backup has started', verify: 'The verification has started' },
   restore: 'Restore',
   restoreTitle: (name: string): string => `Restore volume ${name}?`,
+  typeToRestore: (name: string): string => `Type ${name} to replace its data`,
   restoreHint: 'Its tasks restart on the restored data. The present data is kept on its node for 7 days.',
   replicatedHint:
     "All members of this replicated volume go back together, and their group's catalog keys are deleted.",

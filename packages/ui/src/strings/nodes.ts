@@ -68,6 +68,7 @@ export const nodePageStrings = {
   drain: 'Drain',
   drainTitle: (name: string): string => `Drain ${name}?`,
   drainAction: 'Drain node',
+  typeToDrain: (name: string): string => `Type ${name} to drain it without a preview`,
   drainHint:
     'The node accepts no new allocations. Its current ones stop, a few at a time, and move if another node can run them.',
   drained: (name: string): string => `Draining ${name}`,

@@ -86,6 +86,7 @@ export class NodeImages implements PushedImages {
       const partial = {
         classic: this.#files.archive(image, config, knownLayers),
         containerd: this.#files.ociArchive(image, config, knownLayers),
+        wholeBytes: await this.#files.archiveBytes(image, config, 0),
       };
       const bytes = await this.#files.archiveBytes(image, config, knownLayers);
       return await load(this.#files.archive(image, config), knownLayers > 0 ? partial : undefined, bytes);

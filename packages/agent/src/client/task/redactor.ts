@@ -102,8 +102,8 @@ export class Redactor {
         at = text.indexOf(prefix, at + length);
       }
     }
-    // Not after a hyphen, where a value may follow its flag, as in `-psecret`.
-    for (const { 0: word, index } of text.matchAll(/(?<![\w-])[A-Za-z]+(?!\w)/g)) {
+    // Not where a value may follow a flag or an escape, as in `-psecret` or `\nsecret`.
+    for (const { 0: word, index } of text.matchAll(/(?<![\w\\%[-])[A-Za-z]+(?!\w)/g)) {
       const range = [index, index + word.length] as const;
       if (hidden.subarray(...range).includes(0) && !certain.subarray(...range).includes(1))
         hidden.fill(0, ...range);

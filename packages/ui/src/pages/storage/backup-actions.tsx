@@ -94,6 +94,7 @@ function RestoreDialog({
       danger
       title={strings.restoreTitle(full)}
       action={strings.restore}
+      typed={As === '' ? { text: Name, label: strings.typeToRestore(Name) } : undefined}
       run={() => {
         const request = { body: { VolumeID, Backup, Node: node.trim() }, options: { namespace } };
         const clone = { ...request, body: { ...request.body, As: As.trim() } };

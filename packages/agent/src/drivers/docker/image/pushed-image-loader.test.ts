@@ -32,7 +32,7 @@ test('a daemon gets all layers only if it rejects the changed ones alone, or fai
     const read = async () => ({
       DriverStatus: isClassic ? null : [['driver-type', 'io.containerd.snapshotter.v1']],
     });
-    const partial = { classic: bytes('classic'), containerd: bytes('containerd') };
+    const partial = { classic: bytes('classic'), containerd: bytes('containerd'), wholeBytes: 0 };
     const owners = new ImageOwners(undefined);
     const loader = new PushedImageLoader({
       engine: { open, read } as unknown as EngineClient,

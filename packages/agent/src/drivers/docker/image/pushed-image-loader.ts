@@ -132,6 +132,8 @@ export class PushedImageLoader {
     const { engine, clock, pushedImages, owners } = this.#deps;
     const { image: reference, image_pull_timeout: timeoutMs } = config;
     if (!pushedImages) throw new AppError('unsupported', 'this client cannot run pushed images');
+    // The daemon lists an image before it has unpacked it, and keeps it if that fails.
+    this.#daemonIds.delete(id);
     const late = new AbortController();
     const timer = clock.after(timeoutMs, () => late.abort());
     const signal = AbortSignal.any([context.signal, late.signal]);
@@ -155,6 +157,7 @@ export class PushedImageLoader {
         let loaded = changed && (await loadImage(engine, changed, call, own).catch(() => undefined));
         if (loaded === undefined) {
           signal.throwIfAborted();
+          if (partial) await requireImageSpace(engine, 2 * partial.wholeBytes, `the image ${name}`);
           loaded = await loadImage(engine, archive, call, own);
         }
         if (loaded !== id) this.#daemonIds.set(id, loaded);

@@ -14,7 +14,7 @@ export function SecretDialog({
   readonly onClose: () => void;
 }): JSX.Element {
   return (
-    <Dialog title={strings.secret} onClose={onClose}>
+    <Dialog isShownOnce title={strings.secret} onClose={onClose}>
       <p>{strings.secretHint}</p>
       <p class="command">
         <code>{secret}</code>

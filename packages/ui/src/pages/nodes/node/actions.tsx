@@ -6,6 +6,7 @@ import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { client, useClusterActions } from '../../../app/index.ts';
 import { Button, Checkbox, ConfirmDialog, Field, Select } from '../../../design/index.ts';
+import { useLive } from '../../../live/index.ts';
 import { nodePageStrings as strings } from '../../../strings/nodes.ts';
 import { ImpactView } from './impact-view.tsx';
 
@@ -74,6 +75,10 @@ function Drain({ node, onClose }: { readonly node: NodeDetails; readonly onClose
   const [keepsSystem, setKeepsSystem] = useState(false);
   const [reason, setReason] = useState('');
   const { change } = useClusterActions();
+  const preview = useLive(routes.overview.impact, {
+    query: { action: 'drain', node: node.ID, ignore_system: keepsSystem },
+  });
+  const isUnknown = !preview.value || preview.old;
   const run = (): Promise<unknown> =>
     change(
       () =>
@@ -92,13 +97,19 @@ function Drain({ node, onClose }: { readonly node: NodeDetails; readonly onClose
     <ConfirmDialog
       title={strings.drainTitle(node.Name)}
       action={strings.drainAction}
+      loading={isUnknown && preview.error === undefined}
+      typed={
+        isUnknown && preview.error !== undefined
+          ? { text: node.Name, label: strings.typeToDrain(node.Name) }
+          : undefined
+      }
       revision={drainRevision(node)}
       danger
       run={run}
       onClose={onClose}
     >
       <p>{strings.drainHint}</p>
-      <ImpactView node={node.ID} deadline={deadlines[deadline]} keepsSystem={keepsSystem} />
+      <ImpactView preview={preview} deadline={deadlines[deadline]} />
       <Select
         label={strings.deadline}
         value={deadline}

@@ -5,7 +5,6 @@ import {
   type DrainWarning,
   type Impact,
   interruptionWarnings,
-  routes,
   soleRoleWarnings,
   strandedWarnings,
   weakenedWarnings,
@@ -13,24 +12,26 @@ import {
 import type { JSX } from 'preact';
 import { ProblemNotice } from '../../../app/index.ts';
 import { Notice, StatusIcon, type Tone, useClipped } from '../../../design/index.ts';
-import { useLive } from '../../../live/index.ts';
+import type { useLive } from '../../../live/index.ts';
 import { impactStrings as strings } from '../../../strings/nodes.ts';
 
 /** Number of groups that a warning lists at first. */
 const maxNamed = 8;
 
 interface DrainProps {
-  readonly node: string;
+  readonly preview: Pick<ReturnType<typeof useLive>, 'error' | 'retry' | 'old'> & {
+    readonly value?: Impact | undefined;
+  };
   /** 0 for none, and negative to force the drain. */
   readonly deadline: number;
-  readonly keepsSystem: boolean;
 }
 
 /** Shows the server's preview of a drain, with the warnings that `serai node drain` prints. */
-export function ImpactView({ node, deadline, keepsSystem }: DrainProps): JSX.Element {
-  const query = { action: 'drain', node, ignore_system: keepsSystem };
-  const { value: impact, error, retry } = useLive(routes.overview.impact, { query });
-  if (!impact)
+export function ImpactView({
+  preview: { value: impact, error, retry, old },
+  deadline,
+}: DrainProps): JSX.Element {
+  if (!impact || old)
     return error === undefined ? (
       <p class="muted">{strings.checking}</p>
     ) : (

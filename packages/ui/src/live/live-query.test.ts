@@ -118,7 +118,7 @@ test('an idle tab polls ever less often, and an event or input does not wait for
   await reader.retry();
   assert.equal(await readsIn(25), 2);
   await readsIn(575);
-  assert.equal(await readsIn(600), 5);
+  assert.equal(await readsIn(600), 20);
   reader.wake();
   assert.equal(await readsIn(11), 2);
   reader.handleEvents([eventOf('web', 12)]);

@@ -19,7 +19,7 @@ const task = (script: string, memory = 16): string => `task "t" {
 }`;
 
 /** A job whose canaries become healthy only if `isWell`. */
-const canaryJob = (version: string, isWell: boolean): string => `job "canary" {
+const canaryJob = (version: string, isWell: boolean): string => `job "promoted" {
   group "g" {
     update {
       canary           = 1
@@ -67,7 +67,7 @@ export const verdictChecks: readonly UiCheck[] = [
     beside: true,
     run: async (stage) => {
       await submit(stage.agent, canaryJob('0', true), stage.admin);
-      await using opened = await open(stage, 'jobs/canary@default');
+      await using opened = await open(stage, 'jobs/promoted@default');
       const { page } = opened;
       const promote = page.getByRole('main').getByRole('button', { name: 'Promote', exact: true });
       const promoteAll = async (): Promise<void> => {
@@ -81,7 +81,7 @@ export const verdictChecks: readonly UiCheck[] = [
       await submit(stage.agent, canaryJob('2', true), stage.admin);
       await promoteAll();
 
-      await visit(page, 'jobs/canary@default/versions');
+      await visit(page, 'jobs/promoted@default/versions');
       await page.getByRole('button', { name: 'Roll back' }).last().click();
       await sees(page, 'The current version keeps serving until you click Promote');
       await press(page.getByRole('dialog'), 'Roll back to v0');

@@ -44,6 +44,7 @@ export async function checkPartialLoads(
       return await load(complete(), {
         classic: files.archive(image, config, omitted),
         containerd: files.ociArchive(image, config, omitted),
+        wholeBytes: await files.archiveBytes(image, config, 0),
       });
     },
   };

@@ -6,7 +6,7 @@ import { useContext, useEffect, useId, useLayoutEffect, useRef, useState } from 
 import { designStrings as strings } from '../strings/design.ts';
 import { Button } from './button.tsx';
 import { Field, FieldProblems } from './field.tsx';
-import { Notice } from './notice.tsx';
+import { Notice, showToast } from './notice.tsx';
 
 /**
  * Returns a promise that resolves when the data that the current render took from a cache has been read again, or
@@ -155,16 +155,24 @@ export function ConfirmDialog(props: ConfirmProps): JSX.Element {
     alert.current?.parentElement?.querySelector('[role=alert]')?.scrollIntoView({ block: 'center' });
     if (props.disabledReason !== undefined) setFailure('');
   }, [failure]);
-  // A request can't be taken back, and its failure must be seen.
-  const close = (): void => (busy ? undefined : props.onClose());
+  const isClosed = useRef(false);
+  useLayoutEffect(
+    () => () => {
+      isClosed.current = true;
+    },
+    [],
+  );
   const run = async (): Promise<void> => {
     setBusy(true);
     setFailure('');
     try {
       await props.run();
-      props.onClose();
+      if (!isClosed.current) props.onClose();
     } catch (error) {
-      setFailure(error instanceof Error ? error.message : String(error));
+      const message = error instanceof Error ? error.message : String(error);
+      // Closing the dialog does not take a request back, so its failure must still be seen.
+      if (isClosed.current) showToast('bad', message);
+      else setFailure(message);
     } finally {
       setBusy(false);
     }
@@ -172,16 +180,14 @@ export function ConfirmDialog(props: ConfirmProps): JSX.Element {
   return (
     <Dialog
       title={props.title}
-      onClose={close}
+      onClose={props.onClose}
       focusesField={props.danger !== true}
       onSubmit={() => void run()}
       wide={props.wide === true}
       isStale={isStale}
       footer={
         <>
-          <Button onClick={close} disabledReason={busy ? strings.underWay : undefined}>
-            {strings.cancel}
-          </Button>
+          <Button onClick={props.onClose}>{strings.cancel}</Button>
           <Button
             kind={props.danger ? 'danger' : 'main'}
             type="submit"

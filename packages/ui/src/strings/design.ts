@@ -7,7 +7,6 @@ import { pluralize } from './count.ts';
 export const designStrings = {
   loading: 'Loading…',
   close: 'Close',
-  underWay: 'The request has been sent.',
   outdated: 'This changed after you opened the dialog. Close it and review the current state.',
   cancel: 'Cancel',
   required: (label: string): string => `${label} is required`,

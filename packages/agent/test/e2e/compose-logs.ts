@@ -19,9 +19,10 @@ machine.file(
   'shop/worker.sh',
   `echo "ERROR at the start"
 i=0; while [ $i -lt 2000 ]; do i=$((i + 1)); echo "2001-01-01T00:00:00Z\trequest $i took a rather long time"; done
-sleep 0.1; echo "slow query" >&2; sleep 0.1; echo "2001-01-01T00:00:00Z idle"
-until rm /tmp/crash 2>/dev/null; do sleep 0.1; done
-echo "panic: out of range" >&2; exit 1`,
+step() { until rm /tmp/step 2>/dev/null; do sleep 0.1; done; }
+step; echo "slow query" >&2
+step; echo "2001-01-01T00:00:00Z idle"
+step; echo "panic: out of range" >&2; exit 1`,
 );
 machine.file(
   'shop/compose.yaml',
@@ -40,13 +41,21 @@ const lines = async (line: string): Promise<string[]> =>
     .replaceAll('2001-01-01T00:00:00Z', '')
     .trim()
     .split(/\s*\n\s*/);
+const step = (): Promise<string> => machine.ok('compose exec -T worker touch /tmp/step', deployer);
 
 test('compose logs prints everything in the order of its writing, or the lines that are asked for', async () => {
   await machine.ok('compose up', deployer);
-  const all = await eventually('the output', waitTimeoutMs, async () => {
-    const found = await lines('compose logs -no-log-prefix');
-    return found.at(-1) === 'idle' ? found : undefined;
-  });
+  const endingWith = (last: string): Promise<string[]> =>
+    eventually(last, waitTimeoutMs, async () => {
+      const found = await lines('compose logs -no-log-prefix');
+      return found.at(-1)?.startsWith(last) ? found : undefined;
+    });
+  // Docker takes a line's time when it reads it, so each stream must have been read before the other goes on.
+  for (const last of ['request 2000 ', 'slow query']) {
+    await endingWith(last);
+    await step();
+  }
+  const all = await endingWith('idle');
   assert.deepEqual([all.length, all[0], all.at(-2)], [2_003, 'ERROR at the start', 'slow query']);
   assert.deepEqual(await lines('compose logs -no-log-prefix -tail=3'), all.slice(-3));
   const [time] = (await lines('compose logs -no-log-prefix -timestamps -tail=2'))[0]?.split(' ') ?? [];
@@ -55,7 +64,7 @@ test('compose logs prints everything in the order of its writing, or the lines t
 });
 
 test("a crash's issue leads to its last lines, and the app's page searches all logs", async () => {
-  await machine.ok('compose exec -T worker touch /tmp/crash', deployer);
+  await step();
   const command = await eventually(
     'the issue',
     waitTimeoutMs,

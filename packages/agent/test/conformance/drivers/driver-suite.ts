@@ -40,6 +40,8 @@ export interface DriverHarness {
   readonly stopSignal?: number;
   /** Whether the runtime reports termination by a signal as exit code 128 + signal. */
   readonly hidesSignals?: boolean;
+  /** Whether its output has no recorded times, so that the client estimates them. */
+  readonly hasNoLogTimes?: boolean;
   config(behaviour: Behaviour): Readonly<Record<string, unknown>>;
   /** Signals that kill a task and are reported unchanged. Defaults to any signal. */
   readonly deaths?: readonly number[];
@@ -157,6 +159,7 @@ function startAndEnd(harness: DriverHarness): void {
     const { id, task } = await begin({ kind: 'print', text: 'héllo\n' });
     await driver.wait(id, never);
     assert.equal(sandbox.output().toString(), 'héllo\n');
+    if (harness.hasNoLogTimes) return;
     const [time] = await new LogTimeReader(logTimesPath(task.paths.stateDir, 'stdout', 0)).between(0, 1);
     assert.equal(time?.offset, 0);
     assert.ok(time.timeUs >= beforeMs * 1_000 && time.timeUs < (Date.now() + 1) * 1_000, `${time.timeUs}`);

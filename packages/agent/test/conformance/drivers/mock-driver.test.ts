@@ -26,4 +26,4 @@ function config(behaviour: Behaviour): Readonly<Record<string, unknown>> {
 const open = (enabled: boolean) => (): MockDriver =>
   new MockDriver({ enabled, fsIsolation: 'none' }, { clock: systemClock, log: nullLogger });
 
-driverSuite('mock_driver', { config, open: open(true), openDisabled: open(false) });
+driverSuite('mock_driver', { config, open: open(true), openDisabled: open(false), hasNoLogTimes: true });

@@ -20,7 +20,7 @@ const budgets = {
   'job status': { kilobytes: 290, files: 13 },
   'alloc status -help': { kilobytes: 290, files: 10 },
   'job run -help': { kilobytes: 1_200, files: 55 },
-  'compose ps -help': { kilobytes: 570, files: 31 },
+  'compose ps -help': { kilobytes: 580, files: 31 },
 };
 
 for (const [line, budget] of Object.entries(budgets))

@@ -145,6 +145,8 @@ async function buildAndPush(
       );
     built.set(key, image);
     const id = await push(service, build.name, image);
+    // Only what is put back counts toward the limit of kept exports.
+    await image.exported?.[Symbol.asyncDispose]();
     images.set(service, pushedReference(pushedImageName(build.name) ?? build.name, id));
   }
 

@@ -2,7 +2,7 @@
 // Builds an image on this machine. Docker Compose reads a `build` if it and buildx are installed. Otherwise the engine's
 // own `build` command gets the keys that it has flags for.
 
-import { readFile } from 'node:fs/promises';
+import { readFile, rm } from 'node:fs/promises';
 import { basename, resolve } from 'node:path';
 import type { Readable } from 'node:stream';
 import { finished } from 'node:stream/promises';
@@ -195,7 +195,14 @@ async function runBuild(request: BuildRequest, tags: readonly string[], options:
     options.signal.throwIfAborted();
     if (!request.exportTo || !isExportFailure(lastOutput, basename(request.exportTo))) throw error;
     options.warn?.('Docker could not export the build, so it is built again and saved in full');
-    await runBuild({ ...request, exportTo: undefined }, tags, options);
+    // The export may have filled the disk.
+    await rm(request.exportTo, { recursive: true, force: true }).catch(() => {});
+    const hasBuilt = lastOutput.includes('exporting to');
+    await runBuild(
+      { ...request, exportTo: undefined, ...(hasBuilt && { noCache: false, pull: false }) },
+      tags,
+      options,
+    );
   }
 }
 

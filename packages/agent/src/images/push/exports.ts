@@ -4,7 +4,7 @@
 
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
-import { mkdir, readdir, readFile, rename, rm, stat, utimes } from 'node:fs/promises';
+import { mkdir, readdir, readFile, rename, rm, stat, statfs, utimes } from 'node:fs/promises';
 import { isAbsolute, join } from 'node:path';
 import { dayMs, localPlatform, systemClock, systemRandom } from '#base';
 import { isImageDigest } from '#model';
@@ -18,6 +18,9 @@ const maxKeptExportBytes = 10 * 1024 ** 3;
 /** Maximum time in milliseconds for which the CLI keeps an exported build that it has not used. */
 const maxKeptExportAgeMs = 14 * 86_400_000;
 
+/** Minimum free space in bytes on the disk of the CLI's cache. With less, a build is not exported there, and is saved instead. */
+const minExportFreeBytes = 5 * 1024 ** 3;
+
 const blobsPath = 'blobs/sha256';
 const remove = (path: string): Promise<void> => rm(path, { recursive: true, force: true, maxRetries: 3 });
 
@@ -30,13 +33,14 @@ export class BuildExport {
   readonly #keptPath: string;
   /** The paths of the latest image's configuration and layers. Until it is read, the layout is kept as it is. */
   #used: ReadonlySet<string> | undefined;
+  #isDisposed = false;
 
   private constructor(directory: string, keptPath: string) {
     this.directory = directory;
     this.#keptPath = keptPath;
   }
 
-  /** Takes the layout of the build that `key` names, or an empty one. Returns undefined without a writable cache directory. */
+  /** Takes the layout of the build that `key` names, or an empty one. Returns undefined without a writable cache directory with space. */
   static async take(key: string, env: EngineOptions['env']): Promise<BuildExport | undefined> {
     const home = env[localPlatform.homeVariable];
     const caches = env['XDG_CACHE_HOME'] || env['LOCALAPPDATA'] || (home && join(home, '.cache'));
@@ -48,6 +52,8 @@ export class BuildExport {
     );
     try {
       await mkdir(root, { recursive: true, mode: 0o700 });
+      const { bavail, bsize } = await statfs(root);
+      if (bavail * bsize < minExportFreeBytes) return await pruneExports(root, 0).then(() => undefined);
       await rename(taken.#keptPath, taken.directory).catch(() => mkdir(taken.directory));
       await remove(join(taken.directory, 'index.json'));
       return taken;
@@ -96,7 +102,14 @@ export class BuildExport {
   /** Puts the layout back without the blobs of earlier builds, and prunes the others. It never fails. */
   async [Symbol.asyncDispose](): Promise<void> {
     const { directory } = this;
+    if (this.#isDisposed) return;
+    this.#isDisposed = true;
     try {
+      // An image that another service has already pushed is never read.
+      if (!this.#used) {
+        const image = await layoutImage((path) => readFile(join(directory, path))).catch(() => undefined);
+        this.#used = image && new Set([image.config, ...image.layers].map((blob) => join(directory, blob)));
+      }
       for (const path of await blobsOf(directory)) if (this.#used?.has(path) === false) await remove(path);
       await remove(join(directory, 'ingest'));
       const now = new Date(systemClock.nowMs());

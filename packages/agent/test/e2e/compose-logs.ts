@@ -63,7 +63,7 @@ test('compose logs prints everything in the order of its writing, or the lines t
   assert.deepEqual(await lines(`compose logs -no-log-prefix -until=${time} -tail=1`), ['slow query']);
 });
 
-test("a crash's issue leads to its last lines, and the app's page searches all logs", async () => {
+test("a crash's issue leads to its last lines, and the app's page searches all logs", async (t) => {
   await step();
   const command = await eventually(
     'the issue',
@@ -73,7 +73,7 @@ test("a crash's issue leads to its last lines, and the app's page searches all l
   );
   assert.match(await machine.ok(command, deployer), /idle\n.*panic: out of range\n/);
 
-  if (!hasBrowser) return;
+  if (!hasBrowser) return t.skip('the rest needs Chromium');
   await using browser = await TestBrowser.start('https://127.0.0.1:4649');
   const page = await (await signedInContext({ browser }, deployer.env['NOMAD_TOKEN'] ?? '')).newPage();
   page.setDefaultTimeout(waitTimeoutMs);

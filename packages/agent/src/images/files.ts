@@ -31,6 +31,8 @@ export interface PushedPath {
   readonly target: string;
   /** The paths on this machine that are left out. */
   readonly omitted?: readonly string[];
+  /** Whether an entry is left out with all below it, given its path in the archive. */
+  readonly isOmitted?: (path: string, isDirectory: boolean) => boolean;
   /** The files on this machine that are pushed without their content. */
   readonly emptied?: readonly string[];
 }
@@ -85,6 +87,7 @@ async function* walk(pushed: PushedPath, depth: number, onUnusable: OnUnusable):
   const { source, target: path, omitted, emptied } = pushed;
   if (omitted?.includes(source)) return;
   const stats = await (depth === 0 ? stat : lstat)(source);
+  if (pushed.isOmitted?.(path, stats.isDirectory())) return;
   const local = { uid: stats.uid, gid: stats.gid, mode: stats.mode & 0o777 };
   const entry = { ...blank, source, path, local, editedMs: stats.mtimeMs, mode: packedMode(stats) };
   if (stats.isDirectory()) {

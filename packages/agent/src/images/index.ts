@@ -12,6 +12,7 @@ export {
 export { type ImageConfig, isSameContent, maxImageLayers } from './archive/image-config.ts';
 export { digested, hasLayers } from './archive/layer-digests.ts';
 export { hasSameFiles } from './archive/same-files.ts';
+export { DockerIgnore } from './dockerignore.ts';
 export {
   listFiles,
   maxPushedFiles,
@@ -35,6 +36,7 @@ export {
   runningEngine,
 } from './push/engine.ts';
 export { imageUserId } from './push/image-user.ts';
+export { pushLayout } from './push/layout.ts';
 export { canPull, needsOwnLogin, pullImage } from './push/private-image.ts';
 export {
   commitImage,

@@ -42,6 +42,7 @@ export { annotateDiff } from './diff/annotate.ts';
 export { diffInSlices, diffJobs } from './diff/job.ts';
 export * from './drivers/advice.ts';
 export * from './drivers/allowed-paths.ts';
+export * from './drivers/config/build-config.ts';
 export * from './drivers/config/capabilities.ts';
 export * from './drivers/config/config-schema.ts';
 export * from './drivers/config/docker-config.ts';

@@ -141,6 +141,10 @@ export function checkJobInNamespace(job: Job, namespace: Namespace): readonly st
   return [...errors, ...checkNetworks(job, namespace)];
 }
 
+/** Whether a namespace allows a group's network mode. */
+export const allowsNetworkMode = ({ Capabilities: rules }: Namespace, mode: string): boolean =>
+  refused([mode], rules?.EnabledNetworkModes ?? null, rules?.DisabledNetworkModes ?? null).length === 0;
+
 function checkNetworks(job: Job, { Name: name, Capabilities: rules }: Namespace): string[] {
   const groups = job.TaskGroups ?? [];
   const enabled = rules?.EnabledNetworkModes ?? null;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Finds the mistakes in a task's driver `config` that are known before it is placed. Pure.
 
+import { buildTaskSchema } from './build-config.ts';
 import { type ConfigProblem, checkTaskConfig, type TaskConfigSchema } from './config-schema.ts';
 import { type DockerTaskConfig, dockerTaskSchema } from './docker-config.ts';
 import { dockerNetworkProblems } from './docker-networks.ts';
@@ -46,6 +47,7 @@ export interface ConfiguredGroup {
 }
 
 const otherSchemas: readonly TaskConfigSchema[] = [
+  buildTaskSchema,
   execTaskSchema,
   javaTaskSchema,
   mockTaskSchema,

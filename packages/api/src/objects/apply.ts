@@ -86,6 +86,57 @@ export const ApplyResult = struct('ApplyResult', {
 /** The plan of `serai apply`, and how far it was carried out. */
 export interface ApplyResult extends Static<typeof ApplyResult> {}
 
+/** How a Git source releases a Compose project. Paths are relative to the source's `Path`. */
+export const GitCompose = struct('GitCompose', {
+  /** Default: compose.yaml or docker-compose.yml, and its override file. */
+  Files: list(str),
+  /** The env files to read. No `.env` is read unless it is named here. */
+  EnvFiles: list(str),
+  Profiles: list(str),
+  /** Default: the `name` in the files, or else that of their directory or repository. */
+  ProjectName: str,
+  /** The name of the node that builds the images of services with `build`. */
+  BuildNode: str,
+});
+/** How a Git source releases a Compose project. */
+export interface GitCompose extends Static<typeof GitCompose> {}
+
+/** One attempt of a Git source to release a commit of a Compose project. */
+export const GitCommit = struct('GitCommit', {
+  /** Counts the source's attempts from 1. A commit that is tried again after its result gets another. */
+  Number: uint,
+  Commit: str,
+  /** The first line of its message. */
+  Subject: str,
+  /**
+   * `queued`, `building`, `releasing`, `released`, `failed`, `blocked` until someone sets its `MissingValues` or accepts
+   * its `Losses`, or `superseded` if a newer commit came before its release began.
+   */
+  State: str,
+  /** Why it has failed, is blocked or is still queued, or a problem that its release has left. */
+  Reason: str,
+  /** The variables that its files use, and for which the cluster has no value. */
+  MissingValues: list(str),
+  /** What its release would remove, leave behind or replace, and which of that someone has accepted. */
+  Losses: list(str),
+  Accepted: list(str),
+  /** The operation of its release, once that was submitted. It may have been deleted since. */
+  OperationID: str,
+  /** The number of the project's release, or 0 if it has none. */
+  Release: uint,
+  /** The end of its build's and release's output, with values redacted. '' in lists, and without `read-logs`. */
+  Log: str,
+  Fetched: time,
+  Started: time,
+  Ended: time,
+});
+/** One attempt of a Git source to release a commit of a Compose project. */
+export interface GitCommit extends Static<typeof GitCommit> {}
+
+/** Whether the servers are still working on a commit, or will try it again by themselves. */
+export const isGitCommitOpen = ({ State }: Pick<GitCommit, 'State'>): boolean =>
+  State === 'queued' || State === 'building' || State === 'releasing';
+
 const gitSettings = {
   /** The namespace of objects that name none. Its readers see the source, and its writers may sync it. */
   Namespace: str,
@@ -110,6 +161,8 @@ const gitSettings = {
   CACertPEM: str,
   /** SSH public keys, one per line, and armored OpenPGP public keys. If set, one of them must have signed the commit. */
   Signers: str,
+  /** If a request leaves it out, the stored settings stay. */
+  Compose: opt(GitCompose),
 } as const;
 
 /** The settings with which a Git source is created or replaced. */
@@ -142,6 +195,9 @@ export const GitSource = struct('GitSource', {
   Held: list(str),
   /** The jobs that match their files, but have failed or can't be placed, each with the reason. */
   Undeployed: opt(list(str)),
+  /** For a Compose project: its job's ID, once that is known, and its latest commits, the newest first. */
+  Project: opt(str),
+  Commits: opt(list(GitCommit)),
   Warnings: list(str),
   CreateIndex: uint,
   ModifyIndex: uint,

@@ -11,6 +11,7 @@ import {
 import { list } from '../schema.ts';
 import { routeGroup } from './declare.ts';
 import { forward, found } from './forward.ts';
+import { flag, text } from './query.ts';
 import { body, json, policyBodyBytes, remove } from './route.ts';
 
 /** Maximum size in bytes of all objects of one `serai apply` or Git source, as JSON with the jobs' source text. */
@@ -60,8 +61,13 @@ export const gitSourceRoutes = routeGroup('git-source', {
   sync: forward({
     by: GitSource_Sync,
     path: '/v1/git/sync/:name',
+    query: { retry: flag, accept: text },
     response: json(GitSource),
-    args: ({ params }) => ({ Name: params.name }),
+    args: ({ params, query }) => ({
+      Name: params.name,
+      ...(query.retry && { Retry: true }),
+      ...(query.accept && { Accept: query.accept }),
+    }),
     result: (reply) => reply.Source,
   }),
 });

@@ -4,7 +4,7 @@
 import { ApplyRequest, ApplyResult, GitSource, GitSourceSpec } from '../objects/apply.ts';
 import { lists, manages, readsObject, writes } from '../permissions/access.ts';
 import { allOf } from '../permissions/requirement.ts';
-import { list, ptr, str, struct } from '../schema.ts';
+import { bool, list, opt, ptr, str, struct } from '../schema.ts';
 import {
   GenericRequest,
   GenericResponse,
@@ -51,8 +51,15 @@ export const GitSource_Delete = method('GitSource.Delete', manages, {
   request: named,
   reply: GenericResponse,
 });
-/** RPC that fetches and applies a Git source now, and returns it with the result. */
+/** RPC that fetches and applies a Git source now, and returns it with the result. A Compose project's release is only queued. */
 export const GitSource_Sync = method('GitSource.Sync', writes(allOf('submit-job', 'read-job'), 'object'), {
-  request: named,
+  request: struct('GitSourceSyncRequest', {
+    Name: str,
+    /** Tries a Compose project's newest commit again if it has failed or is blocked. */
+    Retry: opt(bool),
+    /** The newest commit, or at least 7 of its first digits, to release it despite its losses. */
+    Accept: opt(str),
+    ...writeRequest,
+  }),
   reply: struct('GitSourceSyncResponse', { Source: GitSource, ...writeMeta }),
 });

@@ -32,6 +32,7 @@ const programs: Readonly<Record<string, string>> = {
   dockerd: 'docker.io',
   'docker-registry': 'docker-registry',
   podman: 'podman',
+  buildah: 'buildah',
   runc: 'runc',
   crun: 'crun',
   nft: 'nftables',

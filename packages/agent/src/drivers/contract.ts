@@ -211,6 +211,8 @@ export interface TaskStart extends TaskSetup {
 export interface TaskOwner {
   readonly jobId: string;
   readonly namespace: string;
+  /** The account of a confined job's namespace. */
+  readonly confinedAs?: number;
   readonly groupName: string;
   readonly nodeId: string;
   readonly nodeName: string;

@@ -3,6 +3,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { AppError, closestMatch } from '#base';
+import { buildDriver } from './build/build-driver.ts';
 import type { NetworkNamespaceManager, TaskDriver } from './contract.ts';
 import { parsePluginConfig } from './docker/config/plugin-config.ts';
 import { dockerDriver, reloadableDockerKeys } from './docker/docker-driver.ts';
@@ -17,6 +18,7 @@ import { rawExecDriver } from './raw-exec/raw-exec-driver.ts';
 
 /** All drivers, in the order in which they are listed to users. */
 const factories: Readonly<Record<string, DriverFactory>> = {
+  build: buildDriver,
   docker: dockerDriver,
   exec: execDriver,
   java: javaDriver,

@@ -29,6 +29,7 @@ export function startRequest(context: TaskContext, setup: TaskSetup, random: Ran
     owner: {
       jobId: job.ID,
       namespace: alloc.Namespace,
+      ...(job.ConfinedAs && { confinedAs: job.ConfinedAs }),
       groupName: group.Name,
       nodeId: node.ID,
       nodeName: node.Name,

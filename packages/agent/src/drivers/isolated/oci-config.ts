@@ -54,6 +54,8 @@ export interface ContainerSpec {
   readonly network: NetworkNamespace | null;
   readonly hostPids: boolean;
   readonly hostIpc: boolean;
+  /** The host's IDs for a user namespace, in which alone the capabilities apply. */
+  readonly ids?: { readonly first: number; readonly count: number };
   /** The host has no /dev/mqueue to share. */
   readonly lacksMessageQueues?: boolean;
   /** `RuntimeCgroup.name`, or undefined to let the runtime choose. */
@@ -70,10 +72,12 @@ const readOnlyProc = ['/proc/bus', '/proc/fs', '/proc/irq', '/proc/sys', '/proc/
 
 /** Returns the content of a container's OCI `config.json`. */
 export function ociConfig(spec: ContainerSpec): unknown {
-  const { limits } = spec;
+  const { limits, ids } = spec;
+  const mappings = ids && [{ containerID: 0, hostID: ids.first, size: ids.count }];
   const namespaces = [
     { type: 'mount' },
     { type: 'cgroup' },
+    ...(ids ? [{ type: 'user' }] : []),
     ...(spec.hostPids ? [] : [{ type: 'pid' }]),
     ...(spec.hostIpc ? [] : [{ type: 'ipc' }]),
     // A group network comes with its own host name.
@@ -87,6 +91,7 @@ export function ociConfig(spec: ContainerSpec): unknown {
     mounts: [...systemMounts(spec), ...spec.mounts.map(bindMount)],
     linux: {
       namespaces,
+      ...(mappings && { uidMappings: mappings, gidMappings: mappings }),
       ...(spec.cgroup === undefined ? {} : { cgroupsPath: spec.cgroup }),
       // Only the task is in the container, so the host's permissions on the device don't matter.
       devices: spec.devices.map((device) => ({ ...device, type: 'c', fileMode: 0o666 })),
@@ -113,7 +118,7 @@ export function ociConfig(spec: ContainerSpec): unknown {
 }
 
 /** Returns the OCI process settings, which the task and its exec sessions share. */
-function ociProcess({ user, capabilities }: ContainerSpec): unknown {
+function ociProcess({ user, capabilities, ids }: ContainerSpec): unknown {
   const names = capabilities.map((name) => `CAP_${name.toUpperCase()}`);
   // A non-root user keeps capabilities across exec only if they are ambient.
   const kept = user.uid === 0 ? [] : names;
@@ -129,7 +134,8 @@ function ociProcess({ user, capabilities }: ContainerSpec): unknown {
     env: [],
     cwd: '/',
     capabilities: { bounding: names, permitted: names, effective: names, inheritable: kept, ambient: kept },
-    noNewPrivileges: true,
+    // In a user namespace, a setuid program such as sudo gains nothing on the host.
+    noNewPrivileges: !ids,
   };
 }
 
@@ -152,7 +158,7 @@ function ruleOf(major: number | undefined, minor: number | undefined): unknown {
   return { allow: true, type: 'c', major, minor, access: 'rwm' };
 }
 
-function systemMounts({ helper, hostIpc, lacksMessageQueues }: ContainerSpec): unknown[] {
+function systemMounts({ helper, hostIpc, lacksMessageQueues, ids }: ContainerSpec): unknown[] {
   const safe = ['nosuid', 'noexec', 'nodev'];
   const mount = (destination: string, type: string, options: readonly string[], source = type): unknown => ({
     destination,
@@ -173,9 +179,12 @@ function systemMounts({ helper, hostIpc, lacksMessageQueues }: ContainerSpec): u
           mount('/dev/shm', 'tmpfs', [...safe, 'mode=1777', `size=${sharedMemory}`]),
           mount('/dev/mqueue', 'mqueue', safe),
         ]),
+    // A user namespace can't mount sysfs for a network that it does not own.
+    ...(ids ? [] : [
     mount('/sys', 'sysfs', [...safe, 'ro']),
     // Runtimes such as the JVM read their limits here.
     mount('/sys/fs/cgroup', 'cgroup', [...safe, 'relatime', 'ro']),
+    ]),
     mount(helperPath, 'bind', ['bind', 'ro', 'nosuid', 'nodev'], helper),
   ];
 }

@@ -20,9 +20,10 @@ import {
   removeContainer,
 } from './container-runtime.ts';
 import { checkMountPoints, parentsFirst } from './mount-points.ts';
-import { type ContainerDevice, ociConfig } from './oci-config.ts';
+import { type ContainerDevice, type ContainerSpec, ociConfig } from './oci-config.ts';
 import { type HostMounts, maskedPaths, stillMasked } from './root-mounts.ts';
 import { compileSeccompFilter } from './seccomp/call-filter.ts';
+import { ownMounts } from './seccomp/call-policy.ts';
 import { buildLayers, isReplaced, planLayers } from './task-layers.ts';
 import { containerLimitsOf } from './task-resources.ts';
 
@@ -128,6 +129,33 @@ export class Sandbox {
       }),
       seccompFilter,
     });
+    const container = await prepareContainer(paths.stateDir, { runtime, config, seccompFilter, noPivotRoot });
+    return { container, seccompFilter };
+  }
+
+  /** Like `prepare`, for a container with a user namespace and its own root, which sees nothing of the allocation. */
+  async prepareUnprivileged(
+    { paths, mounts, network, resources }: TaskStart,
+    { cgroup, host, ...spec }: Pick<SandboxSpec, 'user' | 'cgroup' | 'capabilities'> &
+      Required<Pick<ContainerSpec, 'ids' | 'rootDir'>> & { readonly host: readonly Mount[] },
+  ): Promise<Pick<TaskProcess, 'container' | 'seccompFilter'>> {
+    const { noPivotRoot, pidsLimit } = this.#options;
+    const own = await this.#deps.supervisor.forRuntime(cgroup);
+    const seccompFilter = this.#seccompFilter(spec.capabilities.map((name) => (name === 'sys_admin' ? ownMounts : name)));
+    const config = ociConfig({
+      ...spec,
+      helper: own.helper,
+      mounts: [...host, ...mounts],
+      masked: maskedPaths(this.#deps.privatePaths ?? [], host),
+      devices: [],
+      network,
+      hostPids: false,
+      hostIpc: false,
+      cgroup: own.cgroup?.name,
+      limits: containerLimitsOf(resources, { processes: pidsLimit, noSwap: own.cgroup?.canLimitSwap ?? false }),
+      seccompFilter,
+    });
+    const runtime = await this.#findRuntime();
     const container = await prepareContainer(paths.stateDir, { runtime, config, seccompFilter, noPivotRoot });
     return { container, seccompFilter };
   }

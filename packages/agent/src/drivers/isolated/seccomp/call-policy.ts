@@ -42,10 +42,14 @@ setgroups32 setregid32 setresgid32 setresuid32 setreuid32 setuid32 sigaction sig
 sigsuspend socketcall stat64 statfs64 timer_gettime64 timer_settime64 timerfd_gettime64 timerfd_settime64 truncate64
 ugetrlimit utimensat_time64 waitpid`;
 
+/** Stands for `sys_admin` in a user namespace, and enables only the calls that a builder of images needs. */
+export const ownMounts = 'own_mounts';
+
 /** The calls that each capability enables. */
 const byCapability: Readonly<Record<string, string>> = {
   bpf: 'bpf',
   dac_read_search: 'open_by_handle_at',
+  [ownMounts]: 'mount pivot_root sethostname umount umount2 unshare',
   perfmon: 'perf_event_open',
   sys_admin: `bpf fanotify_init fsconfig fsmount fsopen fspick mount mount_setattr move_mount open_tree perf_event_open
 pivot_root quotactl quotactl_fd setdomainname sethostname setns syslog umount umount2 unshare`,
@@ -78,7 +82,7 @@ export interface SyscallPolicy {
 /** Returns the allowed system calls for a task with these capabilities. */
 export function syscallPolicy(capabilities: readonly string[]): SyscallPolicy {
   const extra = names(...capabilities.map((name) => byCapability[name] ?? ''));
-  return { allowed: [...always, ...extra], makesNamespaces: capabilities.includes('sys_admin') };
+  return { allowed: [...always, ...extra], makesNamespaces: capabilities.includes('sys_admin') || capabilities.includes(ownMounts) };
 }
 
 /**

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The batch job that builds an image on a node, and what its end means. Pure.
 
-import { type AllocListStub, type Namespace, secondNs } from '@serai/api';
+import { type AllocListStub, type Namespace, second } from '@serai/api';
 import { AppError } from '#base';
 import { allowsNetworkMode, allowsPool, buildTaskSchema, failedOnOldCacheCode } from '#model';
 
@@ -35,7 +35,7 @@ export function buildJob({ id, namespace, node, inputs, emptiesCache }: BuildJob
     Config: { empty_cache: emptiesCache },
     Artifacts: [{ GetterSource: inputs, RelativeDest: 'local/' }],
     Resources: { CPU: 100, MemoryMB: 256 },
-    KillTimeout: secondNs,
+    KillTimeout: second,
   };
   const group = {
     Name: buildTask,

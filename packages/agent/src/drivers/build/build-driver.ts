@@ -5,8 +5,8 @@
 import { createHash } from 'node:crypto';
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { decode, int, str, struct } from '@serai/api';
-import { AppError, formatDuration, KeyedSemaphore } from '#base';
+import { decode, formatDuration, int, str, struct } from '@serai/api';
+import { AppError, KeyedSemaphore } from '#base';
 import {
   type BuildTaskConfig,
   boolField,

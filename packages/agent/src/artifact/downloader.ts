@@ -54,6 +54,8 @@ export interface DownloadTarget {
 const uids = { first: 61_184, count: 4_336 };
 /** Approximate number of characters kept of an artifact fetcher's error output. The rest is dropped. */
 const maxErrorOutputLength = 2_000;
+/** Maximum heap size in MiB of the process that reads a Git source's Compose project. Beyond it, the commit fails. */
+const maxOfflineHeapMb = 512;
 const timeoutKeys = { http: 'http_read_timeout', git: 'git_timeout', s3: 's3_timeout' } as const;
 
 /** Downloads artifacts, each in its own sandboxed process. */
@@ -69,13 +71,13 @@ export class ArtifactDownloader {
   /** Downloads one artifact. @throws AppError; a retry may succeed after `unavailable` or `timeout` */
   async get(request: ArtifactRequest, target: DownloadTarget): Promise<void> {
     const { getter, url, options } = parseArtifactSource(request.source, request.options);
-    const { limits, timeouts, stateDir } = this.#options;
-    const mountPoint = join(stateDir, 'artifact-root');
-    await mkdir(mountPoint, { recursive: true, mode: 0o700 });
+    const { limits, timeouts, isolated, extraPaths, env } = this.#options;
+    const sandbox = await this.#sandbox('artifact/fetch/artifact-fetcher', target);
     const knownHosts = getter === 'git' ? await readKnownHosts() : '';
     const role = getter === 's3' ? await this.#roleVariables(url, options, target.signal) : {};
     target.signal.throwIfAborted();
-    const session = await this.#deps.supervisor.open(this.#spec(target, mountPoint, role));
+    const command = isolated ? sandboxedFetcher : unsandboxedFetcher;
+    const session = await this.#deps.supervisor.open(command({ ...sandbox, extraPaths, env: { ...env, ...role } }));
     const timeoutMs = timeouts[`${getter}Ms`];
     const ends = Promise.withResolvers<never>();
     const onAbort = (): void => ends.reject(new AppError('canceled', 'the download was canceled'));
@@ -99,6 +101,13 @@ export class ArtifactDownloader {
     }
   }
 
+  /** Starts a worker on downloaded files. Whatever the settings, it has the sandbox, without a network or an environment. */
+  async openOffline(worker: string, directory: string): Promise<SupervisorSession> {
+    const sandbox = await this.#sandbox(worker, { directory, owner: undefined });
+    const offline = { heapMb: maxOfflineHeapMb };
+    return await this.#deps.supervisor.open(sandboxedFetcher({ ...sandbox, offline, extraPaths: [], env: {} }));
+  }
+
   /** The agent gets the role's credentials, because a fetcher may not contact a metadata service. */
   async #roleVariables(
     store: URL,
@@ -111,15 +120,15 @@ export class ArtifactDownloader {
     return await instanceRoleVariables(instanceRoleUrl, { clock: this.#deps.clock, signal });
   }
 
-  #spec(
-    target: DownloadTarget,
-    mountPoint: string,
-    role: Readonly<Record<string, string>>,
-  ): ReturnType<typeof sandboxedFetcher> {
-    const { isolated, extraPaths, env } = this.#options;
-    const entry = fileURLToPath(installPaths.worker('artifact/fetch/artifact-fetcher'));
+  async #sandbox(
+    worker: string,
+    target: Pick<DownloadTarget, 'directory' | 'owner'>,
+  ): Promise<Omit<FetcherSandboxOptions, 'extraPaths' | 'env'>> {
+    const mountPoint = join(this.#options.stateDir, 'artifact-root');
+    await mkdir(mountPoint, { recursive: true, mode: 0o700 });
+    const entry = fileURLToPath(installPaths.worker(worker));
     const installDir = entry.endsWith('.ts') ? installPaths.root : dirname(entry);
-    const options: FetcherSandboxOptions = {
+    return {
       mountPoint,
       directory: target.directory,
       installDir,
@@ -128,10 +137,7 @@ export class ArtifactDownloader {
       uid: uids.first + this.#deps.random.int(uids.count),
       owner: target.owner,
       isRoot: process.getuid?.() === 0,
-      extraPaths,
-      env: { ...env, ...role },
     };
-    return isolated ? sandboxedFetcher(options) : unsandboxedFetcher(options);
   }
 
   async #outcome(session: SupervisorSession, target: DownloadTarget): Promise<void> {

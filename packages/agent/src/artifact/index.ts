@@ -5,6 +5,6 @@
 export * from './downloader.ts';
 export { addressCheck, findEngineNetworks } from './fetch/denied-addresses.ts';
 export { symlinkStaysInside } from './fetch/links.ts';
-export { type FetchLimits, fetchCommitName, fetchResultName } from './protocol.ts';
+export { type FetchLimits, fetchCommitName, fetchResultName, fetchSubjectName } from './protocol.ts';
 export { redactedSource } from './source/detect.ts';
 export { walkTree } from './tree.ts';

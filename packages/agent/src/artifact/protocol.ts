@@ -43,6 +43,8 @@ export interface BranchCheckout {
 
 /** Name of the file with the ID of the commit that was checked out for a Git source, beside the result. */
 export const fetchCommitName = 'commit';
+/** Name of the file with the first line of that commit's message, if its files were checked out. */
+export const fetchSubjectName = 'subject';
 
 /** Size limits for one artifact. 0 is unlimited. */
 export interface FetchLimits {

@@ -24,6 +24,8 @@ export interface FetcherSandboxOptions {
   /** Additional host paths to mount read-only. */
   readonly extraPaths: readonly string[];
   readonly env: Readonly<Record<string, string>>;
+  /** Set for a process that reads files instead of fetching them. It gets no network, and this many MiB of heap. */
+  readonly offline?: { readonly heapMb: number };
 }
 
 const nodeFlags = ['--disable-warning=ExperimentalWarning'];
@@ -31,12 +33,13 @@ const fetcherSearchPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sb
 
 /** Returns the command that runs the child process that downloads an artifact, inside its sandbox. */
 export function sandboxedFetcher(options: FetcherSandboxOptions): SessionSpec {
-  const { isRoot, owner, uid } = options;
+  const { isRoot, owner, uid, offline } = options;
   const own = isRoot ? { uid: 0, gid: 0 } : undefined;
   const last = owner ?? own;
   const args = [
     'unshare',
     ...(isRoot ? [] : ['--user', '--map-root-user']),
+    ...(offline ? ['--net'] : []),
     ...['--mount', '--propagation', 'private', '--pid', '--fork', '--kill-child'],
     ...['sh', installPaths.asset('artifact/sandbox.sh')],
     options.mountPoint,
@@ -46,7 +49,7 @@ export function sandboxedFetcher(options: FetcherSandboxOptions): SessionSpec {
     options.node,
     isRoot ? String(uid) : '0',
     last ? `${last.uid}:${last.gid}` : '',
-    nodeFlags.join(' '),
+    [...nodeFlags, ...(offline ? [`--max-old-space-size=${offline.heapMb}`] : [])].join(' '),
     ...options.extraPaths,
   ];
   return {

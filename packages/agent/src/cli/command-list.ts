@@ -240,6 +240,7 @@ export const commandList: Readonly<Record<string, Group | string | readonly [str
   'eval status': 'Show an evaluation',
   fmt: ['Format job and configuration files', () => import('./commands/fmt.ts')],
   git: group('Make the cluster follow Git repositories', () => import('./commands/apply/git.ts')),
+  'git accept': 'Release a commit despite its losses',
   'git create': 'Follow a Git repository',
   'git delete': 'Stop following a Git repository',
   'git status': 'List Git sources or show one',

@@ -51,6 +51,7 @@ export const destructiveCommands: Readonly<Record<string, Loss | 'computed'>> = 
   'consul snapshot restore': wide('discards all changes since the snapshot was saved'),
   down: named('takes this machine out of the cluster', 'leave'),
   'eval delete': 'computed',
+  'git accept': named('releases a commit that removes services, leaves data behind or undoes a rollback'),
   'git create': named('lets each sync delete the objects whose files are removed', 'prune'),
   'git delete': named('deletes the Git source with its credentials'),
   'git update': named('lets each sync delete the objects whose files are removed', 'prune'),

@@ -5,6 +5,7 @@
 export { type ComposeProject, convertCompose } from './convert/convert.ts';
 export { checkNoErrors, type Finding, findingsOf, shownFindings } from './convert/findings.ts';
 export { type ComposeKeyRule, composeKeys, concealedKeys, publicKeys } from './convert/key-table.ts';
+export { missingVariables } from './convert/missing-variables.ts';
 export { convertPastedCompose } from './convert/pasted.ts';
 export { defaultCpuMhz } from './convert/service.ts';
 export { type ConvertedStack, releaseOptionsOf } from './convert/stack.ts';
@@ -14,6 +15,7 @@ export { parseEnvFile } from './read/env-file.ts';
 export { composeNames } from './read/names.ts';
 export {
   composeEnvFiles,
+  composeFileNames,
   defaultEnvPaths,
   expandEnv,
   findComposeFiles,
@@ -21,6 +23,7 @@ export {
   projectFiles,
   readEnvText,
   readProjectEnv,
+  requireInside,
 } from './read/project.ts';
 export { commandWords, isCutCommand } from './read/values.ts';
 export { changedMountWarnings, remotePathWarnings } from './release/changed-mounts.ts';

@@ -40,6 +40,8 @@ interface DirectoryAccess {
   readonly filesAt: (directory: string) => FileAccess;
   /** Whether an empty directory is a Git submodule. Default: whether a `.gitmodules` file above it says so. */
   readonly isSubmodule?: (directory: string) => boolean;
+  /** Whether a directory that declares nothing is no error. */
+  readonly mayBeEmpty?: boolean;
   /** The environment for `NOMAD_VAR_*`. */
   readonly env?: Readonly<Record<string, string | undefined>>;
 }
@@ -92,7 +94,7 @@ export function readDeclaredObjects(root: string, access: DirectoryAccess): Decl
       throw new AppError('invalid', `the files declare more than ${maxApplyBytes} bytes`);
   }
   if (errors.length > 0) throw new AppError('invalid', errors.join('\n'));
-  if (objects.length === 0)
+  if (objects.length === 0 && !access.mayBeEmpty)
     throw new AppError(
       'invalid',
       ['the directory declares no objects, such as jobs in *.nomad.hcl', ...warnings].join('\n'),

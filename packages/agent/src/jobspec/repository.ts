@@ -16,6 +16,8 @@ export interface RepositoryInput {
   readonly path: string;
   /** The secret that determines the results of `uuidv4()` and `bcrypt()`. */
   readonly seed: string;
+  /** If the directory has a file with one of these names, it need not declare any object. */
+  readonly otherFiles?: readonly string[];
 }
 
 /** Parses a Git source's files in a worker thread. @throws AppError with the errors of all files */
@@ -28,13 +30,14 @@ export async function readRepositoryAsync(
 }
 
 /** Parses a Git source's files, without environment variables or access to files outside the checkout. */
-export function readRepository({ checkout, path, seed }: RepositoryInput): DeclaredObjects {
+export function readRepository({ checkout, path, seed, otherFiles = [] }: RepositoryInput): DeclaredObjects {
   const root = realpathSync(checkout);
   const directory = realPathInside(root, join(root, path));
   if (directory === undefined || !statSync(directory).isDirectory())
     throw new AppError('invalid', `the repository has no directory ${JSON.stringify(path)}`);
   return readDeclaredObjects(directory, {
     random: keyedRandom(seed),
+    mayBeEmpty: otherFiles.some((name) => realPathInside(root, join(directory, name)) !== undefined),
     filesAt: (from) => filesInside(root, from),
     // Git stores no other empty directories.
     isSubmodule: () => true,

@@ -110,6 +110,7 @@ export * from './paging/sorted-page.ts';
 export * from './plan.ts';
 export * from './project/bindings.ts';
 export * from './project/changes.ts';
+export * from './project/git-release.ts';
 export * from './project/interpolated.ts';
 export * from './project/legacy.ts';
 export * from './project/mounts.ts';

@@ -2,7 +2,7 @@
 // The server role: RPC endpoints over the state, and the leader's services (evaluation broker, scheduler workers, plan
 // applier, heartbeats, deployments, garbage collection). It must not depend on agent configuration, HTTP or the client.
 
-export type { ReadGitSource } from './apply/context.ts';
+export type { ComposeCheckout, ReadGitSource } from './apply/context.ts';
 export type { AgentRequest } from './authz/authorize.ts';
 export type { Principal } from './authz/principal.ts';
 export { missingPermission as missingRight } from './authz/requirement.ts';

@@ -291,6 +291,7 @@ export class Server {
       collectAll: () => this.#leader.collectAll(),
       self: () => this.localCaller(),
       syncGitSource: (name, signal) => this.#leader.gitSources.sync(name, signal),
+      stopGitBuild: (name) => this.#leader.gitSources.releases.stop(name),
     };
   }
 

@@ -24,6 +24,7 @@ export * from './operations/acl/token-exposure.ts';
 export * from './operations/acl/token-secrets.ts';
 export * from './operations/alloc/alloc.ts';
 export * from './operations/apply.ts';
+export * from './operations/git-commits.ts';
 export * from './operations/backup.ts';
 export * from './operations/configuration.ts';
 export * from './operations/consul/acl-grant.ts';

@@ -97,7 +97,7 @@ export async function buildAgent(
   const reverse = reverseRouter(own);
   const side = await startServer(
     base,
-    { ...audit, ...own, tls, onGossip: autoJoin.followGossip },
+    { ...audit, ...own, tls, onGossip: autoJoin.followGossip, serveApi: apiOf(late) },
     { ...hooks, ...start },
   );
   if (side) late.server = side.server;
@@ -160,6 +160,12 @@ export async function buildAgent(
   watchDisks(base, late);
   return { side, client, rpc, http, reload, ...stopSwitches(late, side) };
 }
+
+/** Returns what serves the HTTP API on a private connection. Until the API has started, it closes the connection. */
+const apiOf =
+  (late: Late): ServerSideDependencies['serveApi'] =>
+  (socket) =>
+    late.http ? late.http.serveTask(socket) : socket.destroy();
 
 function stopSwitches(
   late: Late,
@@ -297,7 +303,7 @@ async function openDataDirectory({ options, lifecycle }: AgentBase): Promise<voi
 
 async function startServer(
   base: AgentBase,
-  { auditLog, ...shared }: Audit & OwnHandlers & Pick<ServerSideDependencies, 'tls' | 'onGossip'>,
+  { auditLog, ...shared }: Audit & OwnHandlers & Pick<ServerSideDependencies, 'tls' | 'onGossip' | 'serveApi'>,
   { restart, signal = new AbortController().signal }: AgentHooks & StartOptions,
 ): Promise<ServerSide | undefined> {
   const { options, hub, random } = base;

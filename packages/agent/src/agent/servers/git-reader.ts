@@ -2,23 +2,34 @@
 // Reads Git sources for a server: git runs in the sandbox of artifact downloads, and the files are parsed in a worker thread.
 
 import { mkdir, mkdtemp, readFile, rm } from 'node:fs/promises';
+import type { Socket } from 'node:net';
 import { join } from 'node:path';
-import { ArtifactDownloader, fetchCommitName, fetchResultName } from '#artifact';
+import { ArtifactDownloader, fetchCommitName, fetchResultName, fetchSubjectName } from '#artifact';
 import { AppError, type Clock, type Logger, type Random, Semaphore } from '#base';
+import { composeFileNames } from '#compose';
 import { readRepositoryAsync } from '#jobspec';
 import type { ReadGitSource } from '#server';
 import { Supervisor } from '#supervisor';
 import type { AgentOptions } from '../options.ts';
+import { checkoutReleaser } from './git-release-process.ts';
 
 /** Maximum size in bytes of a Git source's newest commit, packed and checked out together. */
 const maxGitSourceBytes = 256 * 1024 * 1024;
 /** Time in milliseconds that fetching a Git source may take. */
 const gitSourceTimeoutMs = 120_000;
 
+interface GitReaderDependencies {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly log: Logger;
+  /** Serves the HTTP API on a connection, to callers with an ACL token. */
+  readonly serveApi: (socket: Socket) => void;
+}
+
 /** Returns the function with which a server fetches and parses a Git source. It starts nothing until it is called. */
 export function gitSourceReader(
   { dataDir, artifacts }: Pick<AgentOptions, 'dataDir' | 'artifacts'>,
-  { clock, random, log }: { readonly clock: Clock; readonly random: Random; readonly log: Logger },
+  { clock, random, log, serveApi }: GitReaderDependencies,
 ): ReadGitSource {
   const stateDir = join(dataDir, 'git-sources');
   const supervisor = new Supervisor(
@@ -34,11 +45,13 @@ export function gitSourceReader(
   // Leaves a parser thread free for requests.
   const parsing = new Semaphore(1);
   let cleaned: Promise<void> | undefined;
-  return async ({ url, path, seed, ...checkout }, signal) => {
+  return async ({ url, path, seed, compose, ...checkout }, signal) => {
     cleaned ??= rm(stateDir, { recursive: true, force: true });
     await cleaned;
     await mkdir(stateDir, { recursive: true, mode: 0o700 });
     const directory = await mkdtemp(join(stateDir, 'checkout-'));
+    const remove = (): Promise<void> => rm(directory, { recursive: true, force: true });
+    let isKept = false;
     try {
       const request = {
         source: `git::${url}`,
@@ -54,15 +67,26 @@ export function gitSourceReader(
         .catch(reword);
       const commit = await readFile(join(directory, fetchCommitName), 'utf8');
       if (commit === checkout.knownCommit) return { commit };
-      const input = { checkout: join(directory, fetchResultName), path, seed: `${seed} ${commit}` };
-      return await parsing
-        .run(signal, () => readRepositoryAsync(input, { clock, signal }))
-        .then(
-          (declared) => ({ commit, declared }),
-          (error: unknown) => ({ commit, error: AppError.from(error).message }),
-        );
+      const input = {
+        checkout: join(directory, fetchResultName),
+        path,
+        seed: `${seed} ${commit}`,
+        otherFiles: compose === 'maybe' ? composeFileNames : [],
+      };
+      try {
+        const declared =
+          compose !== 'yes' && (await parsing.run(signal, () => readRepositoryAsync(input, { clock, signal })));
+        if (declared && declared.objects.length > 0) return { commit, declared };
+      } catch (error) {
+        return { commit, error: AppError.from(error).message };
+      }
+
+      const subject = await readFile(join(directory, fetchSubjectName), 'utf8');
+      const release = checkoutReleaser({ directory, downloader, serveApi, clock });
+      isKept = true;
+      return { commit, checkout: { subject, release, remove } };
     } finally {
-      await rm(directory, { recursive: true, force: true });
+      if (!isKept) await remove();
     }
   };
 }

@@ -3,7 +3,7 @@
 // region must find its peers before it has a state.
 
 import { existsSync } from 'node:fs';
-import { isIP } from 'node:net';
+import { isIP, type Socket } from 'node:net';
 import { join } from 'node:path';
 import type { AgentFacts, AgentTlsStatus } from '@serai/api';
 import type { Auditor, ServerEvidence } from '#audit';
@@ -93,6 +93,8 @@ export interface ServerSideDependencies {
   readonly onNewAddress: () => void;
   /** Called when the others have removed this server from etcd, so that it must restart and rejoin. */
   readonly onRemoved: () => void;
+  /** Serves the HTTP API on a connection, to callers with an ACL token. */
+  readonly serveApi: (socket: Socket) => void;
   /** Called once gossip runs, before the server waits for its peers. */
   readonly onGossip?: (gossip: AgentGossip) => void;
   /** Aborts waiting for other servers. */

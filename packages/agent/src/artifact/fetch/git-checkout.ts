@@ -10,11 +10,15 @@ import {
   fetchCommitName,
   fetchResultName,
   fetchScratchName,
+  fetchSubjectName,
 } from '../protocol.ts';
 import { parseArtifactSource } from '../source/artifact-source.ts';
 import { DownloadBudget } from './budget.ts';
 import { checkGitAuthority, checkRepositorySize, runGit, watchRepositorySize } from './git.ts';
 import { gitEnvironment } from './git-environment.ts';
+
+/** Maximum length in characters of a commit's subject in a Git source's history. The rest is dropped. */
+const maxSubjectLength = 100;
 
 const pgpKey = /-----BEGIN PGP PUBLIC KEY BLOCK-----.*?-----END PGP PUBLIC KEY BLOCK-----/gs;
 const credentialHelper = `!f() { printf 'username=%s\\npassword=%s\\n' "$SOURCE_USERNAME" "$SOURCE_PASSWORD"; }; f`;
@@ -59,6 +63,8 @@ export async function checkOutBranch(
       });
     if (checkout.signers !== '')
       await requireDescendant(git, { commit, applied: checkout.appliedCommit, url: source.url.href, ref });
+    const subject = await git('log', '-1', `--format=%<(${maxSubjectLength},trunc)%s`, commit);
+    await writeFile(join(directory, fetchSubjectName), subject.replace(/\p{C}/gu, ' ').trim().slice(0, maxSubjectLength));
     await mkdir(content);
     await git(`--work-tree=${content}`, 'read-tree', '--reset', '-u', commit);
     await checkRepositorySize(directory, budget);

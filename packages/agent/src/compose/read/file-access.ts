@@ -55,6 +55,8 @@ export interface ComposeFileAccess {
 
 /** Access to a Compose project's files, including those that `extends` and `include` name. */
 export interface ComposeProjectFiles extends ComposeFileAccess {
+  /** The directory outside which nothing is read, if there is one. */
+  readonly root?: string | undefined;
   /** @throws AppError, `not-found` if the file does not exist */
   readonly readFile: (path: string) => string;
 }

@@ -12,6 +12,7 @@ import {
   readFileSync,
   readlinkSync,
   readSync,
+  realpathSync,
   statSync,
 } from 'node:fs';
 import { homedir } from 'node:os';
@@ -25,7 +26,8 @@ const maxEmbeddedBytes = 64 * 1024;
 /** Maximum size in bytes of a Compose file or env file. Larger files are rejected. */
 export const maxComposeBytes = 4 * 1024 * 1024;
 
-const defaultNames = ['compose.yaml', 'compose.yml', 'docker-compose.yml', 'docker-compose.yaml'];
+/** The names under which a Compose file is found. */
+export const composeFileNames = ['compose.yaml', 'compose.yml', 'docker-compose.yml', 'docker-compose.yaml'];
 
 type Variables = Readonly<Record<string, string | undefined>>;
 
@@ -54,7 +56,7 @@ export function findComposeFiles(directory: string, variables: Variables): strin
   const listed = variables['COMPOSE_FILE'];
   if (listed) return listed.split(variables['COMPOSE_PATH_SEPARATOR'] || delimiter);
   for (let at = directory; ; at = dirname(at)) {
-    const file = defaultNames.map((name) => join(at, name)).find(existsSync);
+    const file = composeFileNames.map((name) => join(at, name)).find(existsSync);
     if (file !== undefined) {
       const overrides = ['yml', 'yaml'].map((ending) => file.replace(/ya?ml$/, `override.${ending}`));
       return [file, ...overrides.filter(existsSync).slice(0, 1)].map((path) => relative(directory, path));
@@ -151,15 +153,30 @@ function readText(path: string): string {
   }
 }
 
-/** Returns access to the files that a Compose file in `directory` names. `values` are interpolated in env files. */
-export function projectFiles(directory: string, values: Variables): ComposeProjectFiles {
+const isBelow = (root: string, path: string): boolean => `${path}/`.startsWith(`${root}/`);
+
+/** Returns an absolute path. @throws AppError `invalid` if it leaves the repository at `root`, also through a link */
+export function requireInside(root: string, path: string): string {
+  if (isBelow(root, path) && (!existsSync(path) || isBelow(root, realpathSync(path)))) return path;
+  throw new AppError('invalid', `${isBelow(root, path) ? 'the target of ' : ''}${path} is outside the repository`);
+}
+
+/**
+ * Returns access to the files that a Compose file in `directory` names. `values` are interpolated in env files. With
+ * `root`, nothing outside that directory is read.
+ */
+export function projectFiles(directory: string, values: Variables, root?: string): ComposeProjectFiles {
   const absolute = (path: string): string => resolve(directory, path.replace(/^~(?=\/|$)/, homedir()));
   const envFiles = new Map<string, string[]>();
+  const readable = (path: string): string => (root ? requireInside(root, absolute(path)) : absolute(path));
+  // Such a path in a mount is one of the node.
+  const isOfNode = (path: string): boolean => Boolean(root && path.startsWith('/') && !isBelow(root, path));
   return {
     absolute,
-    readFile: (path) => readText(absolute(path)),
+    root,
+    readFile: (path) => readText(readable(path)),
     envFile: (path, isRaw, scope) => {
-      const found = existsSync(absolute(path)) ? readText(absolute(path)) : undefined;
+      const found = existsSync(readable(path)) ? readText(absolute(path)) : undefined;
       const text = scope?.textOf?.(found) ?? found;
       if (text === undefined) return undefined;
       const known = { ...scope?.cluster, ...values };
@@ -168,7 +185,8 @@ export function projectFiles(directory: string, values: Variables): ComposeProje
         : parseEnvFile(text, path, { ...scope?.service, ...known }, scope);
     },
     envFilesIn: (path) => {
-      const cwd = absolute(path);
+      if (isOfNode(path)) return [];
+      const cwd = readable(path);
       const exclude = ['**/node_modules'];
       const found = envFiles.get(cwd) ?? globSync('**/{.env,.env.*,*.env}', { cwd, exclude }).sort();
       envFiles.set(cwd, found);
@@ -180,7 +198,7 @@ export function projectFiles(directory: string, values: Variables): ComposeProje
         : undefined,
     variable: (name) => (Object.hasOwn(values, name) ? values[name] : undefined),
     localFile: (path) => {
-      if (!existsSync(absolute(path))) return undefined;
+      if (isOfNode(path) || !existsSync(readable(path))) return undefined;
       const found = statSync(absolute(path));
       // Files in /proc have size 0.
       const isSmall = found.isFile() && found.size > 0 && found.size <= maxEmbeddedBytes;

@@ -19,8 +19,8 @@ const hashOf = (...parts: readonly string[]): string =>
   createHash('sha256').update(JSON.stringify(parts)).digest('hex').slice(0, 32);
 
 /** Identifies the machine and directory of a project's files. */
-export const checkoutOf = ({ files }: ComposeProject): string =>
-  hashOf(hostname(), files?.absolute('.') ?? '');
+export const checkoutOf = ({ files, checkout }: ComposeProject): string =>
+  checkout ?? hashOf(hostname(), files?.absolute('.') ?? '');
 
 type Builds = ReadonlyMap<string, ComposeBuild>;
 type Session = Pick<PushSession, 'configDirectory' | 'address' | 'namespace' | 'note'>;

@@ -34,6 +34,8 @@ import { listUpload, uploadReference } from './uploads.ts';
 export interface PushSession extends ComposeSession {
   /** The CLI's own directory, if it has one. */
   readonly configDirectory?: string | undefined;
+  /** Builds and stores an image instead of this machine, and returns its ID. `prefer` is as in `PushOptions`. */
+  readonly buildRemotely?: (service: string, build: ComposeBuild, prefer: string | undefined) => Promise<string>;
   readonly buildOutput: (chunk: Buffer) => void;
   readonly pushing: <T>(
     name: string,
@@ -135,8 +137,9 @@ async function buildAndPush(
 
   await using results = new TemporaryImages();
   const built = new Map<string, BuiltImage>();
-  const images = new Map<string, string>();
+  const images = await buildRemotely(session, builds, storedId);
   for (const [service, build] of builds) {
+    if (images.has(service)) continue;
     const key = JSON.stringify({ ...build, name: '' });
     const image =
       built.get(key) ??
@@ -173,6 +176,28 @@ async function buildAndPush(
   }
 
   return { images, files: await pushChangedFiles(session, stack, localIds) };
+}
+
+/** Has the session's builder, if it has one, build the services' images, and returns their references. */
+async function buildRemotely(
+  { buildRemotely: builder, client, signal }: PushSession,
+  builds: ConvertedStack['builds'],
+  storedId: (service: string) => string | undefined,
+): Promise<Map<string, string>> {
+  const images = new Map<string, string>();
+  if (!builder) return images;
+  const built = new Map<string, string>();
+  for (const [service, build] of builds) {
+    const key = JSON.stringify({ ...build, name: '' });
+    const name = pushedImageName(build.name) ?? build.name;
+    const shared = built.get(key);
+    const id = shared
+      ? (await commitImage(shared, { client, name, prefer: storedId(service) ?? name, signal })).image.ID
+      : await builder(service, build, storedId(service));
+    built.set(key, id);
+    images.set(service, pushedReference(name, id));
+  }
+  return images;
 }
 
 async function pushChangedFiles(

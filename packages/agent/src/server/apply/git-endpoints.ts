@@ -16,18 +16,19 @@ import {
 } from '@serai/api';
 import { AppError, must } from '#base';
 import { equalObjects } from '#model';
-import { aclPolicy, aclToken, deleteGitSource, type GitSourceRow, type StateReader } from '#state';
+import { aclPolicy, aclToken, deleteGitSource, type GitSourceRow, gitOverride, type StateReader, type Tx, withGitRetry } from '#state';
+import type { AccessGuard } from '../authz/guard.ts';
 import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
 import { queryMetaAt } from '../core/query.ts';
 import { openGitSecrets, sealGitSecrets } from '../keyring/git-secrets.ts';
 import type { ApplyContext } from './context.ts';
 import { checkGitSourceSpec } from './git-settings.ts';
+import { gitSourceView } from './git-view.ts';
 import { rejectInvalidObject } from './kind.ts';
 
 /** Maximum number of Git sources in a region. */
 const maxGitSources = 64;
 
-const toApi = ({ Sealed: _, ...source }: GitSourceRow): GitSource => source;
 const notFound = (name: string): AppError =>
   new AppError('not-found', `Git source ${JSON.stringify(name)} not found`);
 
@@ -35,38 +36,66 @@ const notFound = (name: string): AppError =>
 export function gitSourceEndpoints(context: ApplyContext): readonly Endpoint[] {
   const { store, writes } = context;
   const find = (name: string): GitSourceRow | undefined => store.snapshot().get('gitSources', name);
+  const view = (row: GitSourceRow, guard: AccessGuard): GitSource =>
+    gitSourceView(store.snapshot(), row, guard.has('read-logs', row.Namespace));
   return [
     endpoint(GitSource_List, (_, { guard }) => {
       const state = store.snapshot();
       return {
-        Sources: [...state.list('gitSources')].filter(guard.listFilter()).map(toApi),
+        Sources: [...state.list('gitSources')].filter(guard.listFilter()).map((row) => gitSourceView(state, row)),
         ...queryMetaAt(state.index),
       };
     }),
     endpoint(GitSource_Get, ({ Name }, { guard }) => {
       const row = guard.ifVisible(find(Name));
-      return { Source: row ? toApi(row) : null, ...queryMetaAt(store.index) };
+      return { Source: row ? view(row, guard) : null, ...queryMetaAt(store.index) };
     }),
     endpoint(GitSource_Put, async (args) => ({ Index: await putSource(context, args) })),
     endpoint(GitSource_Delete, async ({ Name, AuthToken }) => {
       const row = find(Name);
       if (!row) throw notFound(Name);
+      // A build needs the token to remove its job.
+      await context.stopGitBuild(Name);
       // The token goes first, which also ends a sync in progress.
       await revoke(context, row.AccessorID, AuthToken);
       const { index } = await writes.write('delete Git source', (tx) => deleteGitSource(tx, row));
       return { Index: index };
     }),
-    endpoint(GitSource_Sync, async ({ Name }, { guard, signal }) => {
+    endpoint(GitSource_Sync, async ({ Name, Retry, Accept }, { guard, signal }) => {
       const before = guard.ifVisible(find(Name));
       if (!before) throw notFound(Name);
       if (before.Paused) throw new AppError('conflict', `Git source ${JSON.stringify(Name)} is paused`);
+      if (Retry || Accept)
+        await writes.write('retry Git commit', (tx) => retry(tx, Name, Accept, context.clock.nowIso()));
       await context.syncGitSource(Name, signal);
       const row = guard.ifVisible(find(Name));
       if (!row) throw notFound(Name);
-      return { Source: toApi(row), Index: store.index };
+      return { Source: view(row, guard), Index: store.index };
     }),
   ];
 }
+
+/** Queues a source's newest commit again if it has failed or is blocked, or if `accepted` names it and has losses to accept. */
+function retry(tx: Tx, name: string, accepted: string | undefined, nowIso: string): void {
+  const source = tx.get('gitSources', name);
+  if (!source) throw notFound(name);
+  const [newest] = source.Commits ?? [];
+  if (!accepted) {
+    if (newest?.State === 'failed' || newest?.State === 'blocked') tx.put('gitSources', withGitRetry(source, nowIso));
+    return;
+  }
+
+  if (accepted.length < 7 || !newest?.Commit.startsWith(accepted))
+    throw new AppError('conflict', `${accepted} is not the newest commit of Git source "${name}": see "serai git status ${name}"`);
+  const override = newest.State === 'released' ? gitOverride(tx, source) : undefined;
+  const losses = newest.State === 'blocked' ? (newest.Losses ?? []) : override ? [override] : [];
+  if (losses.length === 0) throw new AppError('conflict', `commit ${accepted} has nothing to accept`);
+  tx.put('gitSources', withGitRetry(source, nowIso, losses));
+}
+
+/** Returns what a Compose project's release depends on, besides its commit and values. */
+const releaseSettings = ({ Path, AccessorID, Compose }: GitSourceRow): string =>
+  JSON.stringify([Path, AccessorID, Object.entries(Compose ?? {}).filter(([, value]) => value?.length).sort()]);
 
 async function putSource(
   context: ApplyContext,
@@ -92,22 +121,30 @@ async function putSource(
     Seed: old?.Seed || context.random.uuid(),
   };
   const { index } = await writes
-    .write('put Git source', (tx) =>
-      tx.put('gitSources', {
-        ...(replacedSource(tx, Name, spec) ?? make(GitSource, { Name, CreateIndex: tx.index })),
+    .write('put Git source', (tx) => {
+      const stored = replacedSource(tx, Name, spec);
+      // They may have been set since the source was read.
+      const { Values } = stored ? openGitSecrets(keyring, stored) : {};
+      const row = {
+        ...(stored ?? make(GitSource, { Name, CreateIndex: tx.index })),
         ...settings,
         // Another branch need not descend from what was applied.
         ...((before?.URL !== spec.URL || before.Branch !== spec.Branch) && { AppliedCommit: '' }),
         AccessorID: token.AccessorID,
-        Sealed: sealGitSecrets(keyring, Name, secrets),
+        Sealed: sealGitSecrets(keyring, Name, { ...secrets, ...(Values && { Values }) }),
         ModifyIndex: tx.index,
-      }),
-    )
+      };
+      const isSame = !stored || releaseSettings(stored) === releaseSettings(row);
+      tx.put('gitSources', isSame ? row : withGitRetry(row, context.clock.nowIso()));
+    })
     .catch(async (error: unknown) => {
       if (!keepsToken) await revoke(context, token.AccessorID, AuthToken);
       throw error;
     });
-  if (before && !keepsToken) await revoke(context, before.AccessorID, AuthToken);
+  if (before && !keepsToken) {
+    await context.stopGitBuild(Name);
+    await revoke(context, before.AccessorID, AuthToken);
+  }
   return index;
 }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Validates a Git source's settings, and encrypts its secrets.
 
-import type { GitSourceSpec } from '@serai/api';
+import type { GitCompose, GitSourceSpec } from '@serai/api';
 import { isLoopbackHost } from '#base';
 import { rejectInvalidObject } from './kind.ts';
 
@@ -20,6 +20,10 @@ export function requireProtectedPassword(url: string, password: string): void {
   if (password !== '' && url.startsWith('http://') && !isLoopbackHost(URL.parse(url)?.hostname ?? ''))
     rejectInvalidObject(['the password would be sent unencrypted: use an https:// or ssh:// URL']);
 }
+
+/** Whether a source has a setting that only a Compose project can have. */
+export const namesCompose = ({ Compose }: { readonly Compose?: GitCompose }): boolean =>
+  Object.values(Compose ?? {}).some((value) => Boolean(value?.length));
 
 /** Returns a Git source's settings with their defaults. @throws AppError `invalid` */
 export function checkGitSourceSpec(name: string, given: GitSourceSpec, hasAcls: boolean): GitSourceSpec {
@@ -47,6 +51,7 @@ export function checkGitSourceSpec(name: string, given: GitSourceSpec, hasAcls: 
   const isHttp = httpUrl.test(URL);
   const isSsh = sshUrl.test(URL);
   const hasPolicies = Boolean(spec.Policies?.length);
+  const composeFiles = [...(spec.Compose?.Files ?? []), ...(spec.Compose?.EnvFiles ?? [])];
   const rules: readonly (readonly [boolean, string])[] = [
     [/^[a-zA-Z0-9][\w-]{0,63}$/.test(name), 'the name must have 1 to 64 letters, digits, "-" and "_"'],
     [
@@ -55,6 +60,11 @@ export function checkGitSourceSpec(name: string, given: GitSourceSpec, hasAcls: 
     ],
     [/^(\w[\w./+@-]*)?$/.test(Branch), `${JSON.stringify(Branch)} is not a branch name`],
     [!Path.split('/').includes('..'), 'the path must not contain ".."'],
+    [
+      composeFiles.every((name) => name !== '' && !/^(\/|~|-$)/.test(name)),
+      "Compose files and env files must be named by their paths in the repository, relative to the source's path",
+    ],
+    [!spec.Prune || !namesCompose(spec), 'pruning applies only to job files: "serai git accept" removes a service'],
     [Interval >= interval.min && Interval <= interval.max, 'the interval must be between 5s and 24h'],
     [
       !isSsh || Username + Password + CACertPEM === '',

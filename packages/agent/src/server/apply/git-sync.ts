@@ -4,10 +4,11 @@
 import { Apply_Run, type ApplyResult, type GitSource, make, zeroTime } from '@serai/api';
 import { AppError, KeyedSemaphore, must, type TaskSet } from '#base';
 import { equalObjects } from '#model';
-import { aclToken, appliedObjectId, type GitSourceRow } from '#state';
+import { aclToken, appliedObjectId, type GitSourceRow, hasAppliedObjects, withQueuedGitCommit } from '#state';
 import { openGitSecrets } from '../keyring/git-secrets.ts';
-import type { ApplyContext, CommitObjects } from './context.ts';
-import { requireProtectedPassword } from './git-settings.ts';
+import type { ApplyContext, CommitObjects, ComposeCheckout, ReadGitSource } from './context.ts';
+import { GitReleases } from './git-releases.ts';
+import { namesCompose, requireProtectedPassword } from './git-settings.ts';
 
 /** Maximum number of Git sources that are synced at once. */
 const maxConcurrentSyncs = 4;
@@ -31,12 +32,14 @@ type SyncStatus = Partial<
 
 /** Keeps the cluster in line with its Git sources while this server leads. */
 export class GitSourceSync {
+  readonly releases: GitReleases;
   readonly #context: ApplyContext;
   readonly #running = new KeyedSemaphore({ total: maxConcurrentSyncs, perKey: 1 });
   readonly #progress = new Map<string, SourceProgress>();
 
   constructor(context: ApplyContext) {
     this.#context = context;
+    this.releases = new GitReleases(context);
   }
 
   /** Starts the syncs that are due, which end with `tasks`. Returns the milliseconds until the next may be due. */
@@ -44,11 +47,14 @@ export class GitSourceSync {
     const { store, clock } = this.#context;
     const state = store.snapshot();
     for (const name of this.#progress.keys()) if (!state.get('gitSources', name)) this.#progress.delete(name);
+    this.releases.tick(tasks);
     let restMs = Number.POSITIVE_INFINITY;
     for (const source of state.list('gitSources')) {
       const progress = this.#progressOf(source);
       if (source.Paused) continue;
-      const leftMs = progress.dueMs - clock.monotonicMs();
+      const isSyncing = progress.dueMs === Number.POSITIVE_INFINITY;
+      const dueMs = isSyncing ? progress.dueMs : Math.min(progress.dueMs, this.releases.dueMs(source));
+      const leftMs = dueMs - clock.monotonicMs();
       // After a sync that is in progress or starts now, the next is at least one interval away.
       restMs = Math.min(restMs, leftMs > 0 && Number.isFinite(leftMs) ? leftMs : source.Interval / 1e6);
       if (leftMs > 0) continue;
@@ -67,6 +73,7 @@ export class GitSourceSync {
     return this.#running.for(name).run(signal, async () => {
       const source = this.#context.store.snapshot().get('gitSources', name);
       if (!source || source.Paused) return;
+      this.releases.postpone(name);
       const status = await this.#apply(source, signal).catch((error: unknown) => ({
         Error: AppError.from(error).message,
       }));
@@ -82,11 +89,13 @@ export class GitSourceSync {
     return progress;
   }
 
-  async #apply(source: GitSourceRow, signal: AbortSignal): Promise<SyncStatus> {
-    const { keyring, readGitSource, store, options, clock, self } = this.#context;
+  #read(source: GitSourceRow, signal: AbortSignal): ReturnType<ReadGitSource> {
+    const { keyring, readGitSource, store } = this.#context;
     const { Password, SSHKey, Token, Seed } = openGitSecrets(keyring, source);
     requireProtectedPassword(source.URL, Password);
-    const progress = this.#progressOf(source);
+    const [newest] = source.Commits ?? [];
+    const ofCompose = this.releases.needsCheckout(source) ? '' : newest?.Commit;
+    const hasApplied = source.AppliedCommit !== '' || hasAppliedObjects(store.snapshot(), source);
     const request = {
       url: source.URL,
       branch: source.Branch,
@@ -97,11 +106,38 @@ export class GitSourceSync {
       caCertPem: source.CACertPEM,
       sshKey: SSHKey,
       knownHosts: source.KnownHosts,
-      knownCommit: progress.parsed?.commit ?? '',
+      knownCommit: ofCompose ?? this.#progressOf(source).parsed?.commit ?? '',
       appliedCommit: source.AppliedCommit,
       seed: Seed || Token,
-    };
-    const { commit, declared, error } = await must(readGitSource, 'Git support')(request, signal);
+      compose: newest || namesCompose(source) ? 'yes' : hasApplied ? 'no' : 'maybe',
+    } as const;
+    return must(readGitSource, 'Git support')(request, signal);
+  }
+
+  /** Adds a Compose project's commit to the history unless it is the newest there, and hands its files to the release. */
+  async #queue(source: GitSourceRow, Commit: string, checkout: ComposeCheckout): Promise<void> {
+    const { writes, clock, store } = this.#context;
+    try {
+      if (source.AccessorID === '')
+        throw new AppError('invalid', 'a Compose project is released with an ACL token, but ACLs are disabled');
+      if (source.Commits?.[0]?.Commit !== Commit)
+        await writes.write('queue Git commit', (tx) => {
+          const stored = tx.get('gitSources', source.Name);
+          const commit = { Commit, Subject: checkout.subject, Fetched: clock.nowIso() };
+          if (stored?.ModifyIndex === source.ModifyIndex) tx.put('gitSources', withQueuedGitCommit(stored, commit));
+        });
+    } catch (error) {
+      await checkout.remove();
+      throw error;
+    }
+    const isCurrent = store.snapshot().get('gitSources', source.Name)?.ModifyIndex === source.ModifyIndex;
+    await (isCurrent ? this.releases.start(source.Name, Commit, checkout) : checkout.remove());
+  }
+
+  async #apply(source: GitSourceRow, signal: AbortSignal): Promise<SyncStatus> {
+    const { keyring, store, options, clock, self } = this.#context;
+    const progress = this.#progressOf(source);
+    const { commit, declared, checkout, error } = await this.#read(source, signal);
     const failed = (text: string): SyncStatus => ({
       FetchedCommit: commit,
       Error: `commit ${commit.slice(0, 12)}: ${text}`,
@@ -109,12 +145,13 @@ export class GitSourceSync {
     if (error !== undefined) return failed(error);
     if (declared) progress.parsed = { ...declared, commit };
     // The source may have been paused, changed or deleted during the fetch.
-    if (store.snapshot().get('gitSources', source.Name)?.ModifyIndex !== source.ModifyIndex)
-      return { Error: '' };
-    if (source.AccessorID !== '' && !aclToken(store.snapshot(), source.AccessorID))
-      return failed(
-        `the source's ACL token was deleted; "serai git update ${source.Name}" creates a new one`,
-      );
+    const isChanged = store.snapshot().get('gitSources', source.Name)?.ModifyIndex !== source.ModifyIndex;
+    if (isChanged || (source.AccessorID !== '' && !aclToken(store.snapshot(), source.AccessorID))) {
+      await checkout?.remove();
+      return isChanged ? { Error: '' } : failed(`the source's ACL token was deleted; "serai git update ${source.Name}" creates a new one`);
+    }
+    if (checkout) await this.#queue(source, commit, checkout);
+    if (checkout || source.Commits?.length) return { FetchedCommit: commit, Error: '' };
     const { objects, warnings, isPartial } = must(progress.parsed, 'the parsed commit');
     const Apply = {
       Source: `git:${source.Name}`,
@@ -126,7 +163,7 @@ export class GitSourceSync {
     const args = {
       ...make(Apply_Run.request, {
         Commit: commit,
-        AuthToken: Token,
+        AuthToken: openGitSecrets(keyring, source).Token,
         Namespace: source.Namespace,
         Region: options.region,
       }),

@@ -33,6 +33,7 @@ import {
   currentRelease,
   findProject,
   knownServices,
+  recordGitRelease,
   type StateSnapshot,
   type Tx,
   updateProject,
@@ -201,6 +202,9 @@ async function startRelease(
   return await commitOperation(context, (tx, stamp) => {
     const common = onProject(tx, args, 'release', Job);
     const operation = startOperation(tx, { ...common, kind: releaseKind, args, by: guard.caller }, stamp);
+    const accessorId = guard.caller.id;
+    if (accessorId !== '')
+      recordGitRelease(tx, { ...args, accessorId, commit: Options.Commit ?? '', operationId: operation.ID });
     const Sealed = context.keyring.seal(JSON.stringify(values), releaseDraftPurpose);
     tx.put('releaseDrafts', {
       OperationID: operation.ID,

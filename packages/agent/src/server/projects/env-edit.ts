@@ -40,6 +40,7 @@ import type { ProjectContext } from './context.ts';
 import { type NamedItem, namedItems, nameUses } from './env-names.ts';
 import { undoingChanges } from './env-undo.ts';
 import { editEnvironment, openEditOf } from './environment.ts';
+import { retryWithNewValues, storeFirstValues } from './git-values.ts';
 import { projectJob } from './rollout.ts';
 
 /** Number of earlier edits of a name that stay: the last successful one, and one that is rolling out. */
@@ -61,6 +62,7 @@ export async function editNames(
   await context.keyring.settled();
   const stamp = stampFor(context);
   const { index, result } = await context.writes.write('edit project environment', (tx) => {
+    if (storeFirstValues(context, tx, name, request)) return { Operation: null, NeedsRelease: true };
     const job = projectJob(tx, name);
     const project = must(findProject(tx, name.Namespace, name.ID), 'project');
     if (findVariable(tx, place)?.Lock) throw new AppError('conflict', `the variable ${place.path} is locked`);
@@ -121,6 +123,7 @@ export async function editNames(
       stamp: stamp(),
     });
     touchProjectVariable(tx, name);
+    retryWithNewValues(tx, name, { needsRelease: NeedsRelease, nowIso: context.clock.nowIso() });
 
     // A repeated command waits for the first one's result.
     return { Operation: started ?? openEditOf(tx, name, [...keys.keys()]), NeedsRelease };

@@ -62,3 +62,7 @@ export function stableDependencies(state: StateReader, job: Job): readonly strin
   const versions = job.Stable ? [job] : state.jobVersions(job.Namespace, job.ID);
   return versions.find(({ Stable, Stop }) => Stable && !Stop)?.DependsOn ?? [];
 }
+
+/** Whether a Git source has applied any object. */
+export const hasAppliedObjects = (state: StateReader, source: GitSource): boolean =>
+  state.byIndex('appliedObjects', 'owner', ownerOf(source)).some(Boolean);

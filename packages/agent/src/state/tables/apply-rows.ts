@@ -5,8 +5,10 @@ import type { GitSource } from '@serai/api';
 
 /** A Git source with its encrypted credentials. ModifyIndex changes only with its settings. */
 export interface GitSourceRow extends GitSource {
-  /** Its password, SSH key and ACL token as JSON, encrypted with a root key. */
+  /** Its password, SSH key, ACL token and the values for its first release as JSON, encrypted with a root key. */
   readonly Sealed: string;
+  /** The `Time` of the last release of its Compose project that it has made or replaced, or 0. Absent until it submits one. */
+  readonly KnownRelease?: number;
 }
 
 /** Records that a source, which is a directory or a Git repository, declares or created an object. */

@@ -2,7 +2,7 @@
 // The `serai git` commands.
 
 import { resolve } from 'node:path';
-import { type GitSource, GitSourceSpec, make, routes } from '@serai/api';
+import { GitCompose, type GitSource, GitSourceSpec, isGitCommitOpen, make, routes } from '@serai/api';
 import { UsageError } from '#base';
 import { type CommandContext, defineCommand, incompleteExitCode } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
@@ -11,6 +11,7 @@ import type { FlagSpecs, Flags } from '../../flags.ts';
 import { dataFlags, printData, schemaOf } from '../../output/data.ts';
 import { formatAge } from '../../output/format.ts';
 import { formatKeyValue, formatList } from '../../output/ui.ts';
+import { commitTable, composeRows, followCommit, printCommitLog } from './git-commits.ts';
 
 /** Maximum size in bytes of a file with a Git source's keys or password. */
 const maxKeyFileBytes = 65_536;
@@ -57,6 +58,23 @@ const settingFlags = {
     hint: 'file',
     help: 'SSH or armored OpenPGP public keys. Only commits that one of them signed are applied.',
   },
+  'compose-file': {
+    kind: 'list',
+    hint: 'path',
+    help: 'Compose file, relative to -path. Repeat it to merge files. Default: compose.yaml or docker-compose.yml, and its override file.',
+  },
+  'env-file': {
+    kind: 'list',
+    hint: 'path',
+    help: 'Env file of the Compose project, relative to -path. Not even .env is read by default.',
+  },
+  profile: { kind: 'list', hint: 'name', help: 'Include the services of this Compose profile; * for all.' },
+  'project-name': {
+    kind: 'text',
+    hint: 'name',
+    help: "Name of the Compose project. Default: the name in the file, or else its directory's or repository's.",
+  },
+  'build-node': { kind: 'text', hint: 'name', help: 'Node that builds the Compose services that have "build".' },
 } satisfies FlagSpecs;
 
 const textFlags = { url: 'URL', branch: 'Branch', path: 'Path', username: 'Username' } as const;
@@ -69,10 +87,24 @@ const fileFlags = {
   signers: 'Signers',
 } as const;
 
+/** Returns Compose settings with the flags that were given. An empty value clears one. */
+function composeSettings(flags: Flags<keyof typeof settingFlags>, before = make(GitCompose, {})): GitCompose {
+  const listed = (flag: 'compose-file' | 'env-file' | 'profile'): string[] => flags.list(flag).filter(Boolean);
+  return {
+    ...before,
+    ...(flags.has('compose-file') && { Files: listed('compose-file') }),
+    ...(flags.has('env-file') && { EnvFiles: listed('env-file') }),
+    ...(flags.has('profile') && { Profiles: listed('profile') }),
+    ...(flags.has('project-name') && { ProjectName: flags.text('project-name') }),
+    ...(flags.has('build-node') && { BuildNode: flags.text('build-node') }),
+  };
+}
+
 /** Returns the settings whose flags were given. An empty file name clears a setting, except a credential. */
 async function givenSettings(
   context: CommandContext,
   flags: Flags<keyof typeof settingFlags | 'namespace'>,
+  before?: GitSource,
 ): Promise<Partial<GitSourceSpec>> {
   const given = <Name extends keyof typeof settingFlags>(table: Readonly<Record<Name, string>>) =>
     (Object.entries(table) as [Name, string][]).filter(([flag]) => flags.has(flag));
@@ -90,7 +122,9 @@ async function givenSettings(
     if (text === '') throw new UsageError(`${JSON.stringify(path)} is empty`);
     return text;
   };
+  const Compose = composeSettings(flags, before?.Compose);
   return {
+    ...((before?.Compose || Object.values(Compose).some((value) => value?.length)) && { Compose }),
     ...(flags.has('policy') && { Policies: flags.list('policy'), Management: false }),
     ...(flags.bool('management') && !flags.has('policy') && { Policies: null }),
     ...(flags.has('interval') && { Interval: flags.durationMs('interval') * 1e6 }),
@@ -117,15 +151,24 @@ async function save(
 ): Promise<number> {
   await client.value(routes.gitSources.put, input);
   context.ui.output(`Saved Git source "${input.params.name}"`);
-  return input.body.Paused
-    ? 0
-    : show(context, await client.value(routes.gitSources.sync, { params: input.params }));
+  return input.body.Paused ? 0 : await syncAndShow(context, client, { params: input.params });
+}
+
+/** Syncs a source, follows the commit that this leaves to release, prints the result and returns the exit code. */
+async function syncAndShow(
+  context: CommandContext,
+  client: Api['client'],
+  input: { params: { name: string }; query?: { retry?: boolean; accept?: string } },
+): Promise<number> {
+  return show(context, await followCommit(context, client, await client.value(routes.gitSources.sync, input)));
 }
 
 const short = (commit: string): string => commit.slice(0, 12) || 'none';
 
-function stateOf({ Paused, Error: error, Held, Undeployed, AppliedCommit }: GitSource): string {
+function stateOf({ Paused, Error: error, Held, Undeployed, AppliedCommit, Commits }: GitSource): string {
+  const [newest] = Commits ?? [];
   if (Paused) return 'paused';
+  if (newest && (isGitCommitOpen(newest) || newest.State === 'blocked')) return newest.State;
   if (error !== '') return 'failing';
   if (AppliedCommit === '') return 'pending';
   if (Held?.length) return 'held';
@@ -144,13 +187,14 @@ function show({ ui, clock }: CommandContext, source: GitSource): number {
       ['Branch', source.Branch || '(default)'],
       ['Path', source.Path || '/'],
       ['Interval', `${source.Interval / 1e9}s`],
-      ['Prune', String(source.Prune)],
+      ...(source.Commits?.length ? composeRows(source) : [['Prune', String(source.Prune)] as const]),
       ['Permissions', source.Policies?.join(', ') || 'management'],
       ['Signed Only', String(source.Signers !== '')],
       ['Applied Commit', `${short(source.AppliedCommit)}${age}`],
       ['Status', stateOf(source)],
     ]),
   );
+  if (source.Commits?.length) ui.output(`\n${commitTable(source.Commits, clock.nowMs())}`);
   for (const text of source.Held ?? []) ui.output(`Held: ${text}`);
   for (const text of source.Undeployed ?? []) ui.warn(`Not deployed: ${text}`);
   for (const text of source.Warnings ?? []) ui.warn(`Warning: ${text}`);
@@ -165,6 +209,9 @@ export const create = defineCommand({
   help: `
 Makes the cluster follow a Git repository: the leader applies its files as "serai apply" does, at every interval, with an
 ACL token of the source's own. -namespace applies to objects that name none. Needs a management token.
+
+A directory with a Compose file and no job files is released as "compose up" does, once for each new commit. So is any
+directory if the source has one of the Compose flags.
 
 Credentials are stored encrypted and never shown again. The exit code is that of "git sync"; the source is kept if its first sync fails.`,
   flags: settingFlags,
@@ -193,7 +240,7 @@ export const update = defineCommand({
     const kept = Object.fromEntries(Object.entries(before).filter(([field]) => field in blank));
     return save(context, api, {
       ...named,
-      body: { ...blank, ...kept, ...(await givenSettings(context, flags)) },
+      body: { ...blank, ...kept, ...(await givenSettings(context, flags, before)) },
     });
   },
 });
@@ -201,13 +248,20 @@ export const update = defineCommand({
 /** The `serai git status` command. */
 export const status = defineCommand({
   usage: 'git status [options] [<name>]',
-  help: 'Lists the Git sources of all readable namespaces, or shows one with the result of its last sync.',
-  flags: { ...dataFlags },
+  help: `
+Lists the Git sources of all readable namespaces, or shows one with the result of its last sync, and the latest commits
+of its Compose project.`,
+  flags: {
+    ...dataFlags,
+    log: { kind: 'text', hint: 'commit', help: 'Print the build log of this commit, or with "latest" of the newest. Needs read-logs.' },
+  },
   usesApi: true,
+  flagsAnywhere: true,
   run: async (context, flags, args) => {
     const { client, namespace, namespaceGiven } = connect(context, flags);
-    if (args.length > 0) {
+    if (args.length > 0 || flags.has('log')) {
       const value = await client.value(routes.gitSources.get, nameOf(args));
+      if (flags.has('log')) return printCommitLog(context, value, flags.text('log'));
       if (!(await printData(context, flags, { value, schema: schemaOf(routes.gitSources.get) })))
         show(context, value);
       return 0;
@@ -238,19 +292,39 @@ export const sync = defineCommand({
   usage: 'git sync [options] <name>',
   help: `
 Fetches and applies a Git source now, without waiting for deployments. Exits with 1 if that fails, and with 2 if the
-source is degraded or held.`,
+source is degraded or held.
+
+For a Compose project, it also tries a failed commit again, and prints the log until the release has ended. It exits with
+1 if the commit fails, is blocked or has to wait out an outage. It never undoes a rollback.`,
   flags: {},
   usesApi: true,
   run: async (context, flags, args) => {
     const named = nameOf(args);
-    return show(context, await connect(context, flags).client.value(routes.gitSources.sync, named));
+    return await syncAndShow(context, connect(context, flags).client, { ...named, query: { retry: true } });
+  },
+});
+
+/** The `serai git accept` command. */
+export const accept = defineCommand({
+  usage: 'git accept [options] <name> <commit>',
+  help: `
+Releases the newest commit of a Git source's Compose project despite what "git status" lists for it: a removed service,
+data that stays behind, or a rollback, manual release or shutdown that it undoes. The consent covers only those losses,
+and only this commit. The exit code is that of "git sync".`,
+  flags: {},
+  usesApi: true,
+  run: async (context, flags, args) => {
+    exactArgs(args, 2, 'the name of the source and the commit');
+    const [name = '', commit = ''] = args;
+    if (!/^[0-9a-f]{7,64}$/.test(commit)) throw new UsageError('the commit must have at least 7 digits of its ID');
+    return await syncAndShow(context, connect(context, flags).client, { params: { name }, query: { accept: commit } });
   },
 });
 
 /** The `serai git delete` command. */
 export const remove = defineCommand({
   usage: 'git delete [options] <name>',
-  help: 'Deletes a Git source and its ACL token. The objects that it applied stay as they are.',
+  help: 'Deletes a Git source and its ACL token, and stops its build. The objects that it applied stay as they are.',
   flags: {},
   usesApi: true,
   run: async (context, flags, args) => {

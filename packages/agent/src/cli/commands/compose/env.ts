@@ -2,16 +2,27 @@
 
 import { envFileLine, type Project, type ProjectEnvName, routes, unlessStatus } from '@serai/api';
 import { AppError, UsageError } from '#base';
-import { parseEnvFile } from '#compose';
+import { findComposeJob, parseEnvFile, requireComposeJob } from '#compose';
 import { isEnvFileName, maxProjectEnvironmentBytes } from '#model';
 import { type CommandContext, defineCommand, incompleteExitCode } from '../../command.ts';
+import { connect } from '../../connection/api.ts';
 import { formatList } from '../../output/ui.ts';
 import { awaitProject } from './follow.ts';
-import { composeGlobalFlags, selectedComposeJob } from './project.ts';
+import { composeGlobalFlags, composeSession, selectedComposeJob, selectedComposeNames } from './project.ts';
 
 type Selected = Awaited<ReturnType<typeof selectedComposeJob>>;
 
-const readProject = ({ api, job }: Selected): Promise<Project> =>
+/** A project whose values are changed. It need not exist if a Git source waits for them. */
+type Edited = Omit<Selected, 'job'> & { readonly job: Pick<Selected['job'], 'ID'>; readonly exists: boolean };
+
+async function selectedForEdit(...[context, flags]: Parameters<typeof selectedComposeJob>): Promise<Edited> {
+  const { job: ID } = await selectedComposeNames(context, flags);
+  const api = connect(context, flags);
+  const session = composeSession(api, context);
+  return { api, session, job: { ID }, exists: (await findComposeJob(session, ID)) !== undefined };
+}
+
+const readProject = ({ api, job }: Selected | Edited): Promise<Project> =>
   api.client.value(routes.project.get, { params: { id: job.ID } });
 
 /** The `serai compose env list` command. */
@@ -105,7 +116,8 @@ export const set = defineCommand({
 Adds or changes values by their names in .env, in all services that use them, and waits for the rollout. If a service
 fails, the change is undone. From then on, no release or rollback changes the value, until "compose env unset".
 
-Exits with 2 if a name is "fixed": the values are then stored for the next "compose up".
+Exits with 2 if a name is "fixed": the values are then stored for the next "compose up". A Git source
+releases them by itself, and also takes values before its project exists.
 
 A single name without a value reads it from standard input. One line loses its line break, and several lines are
 kept as they are. So are the bytes of a binary secret, which is in base64 as an argument.
@@ -116,7 +128,7 @@ in single quotes.`,
   usesApi: true,
   flagsAnywhere: true,
   run: async (context, flags, args) => {
-    const selected = await selectedComposeJob(context, flags);
+    const selected = await selectedForEdit(context, flags);
     const Items = await valuesOf(context, selected, args);
     return await applyEnvChange(context, selected, { Items, Unset: [] });
   },
@@ -135,7 +147,7 @@ has only what its files say. Only the Compose file removes a variable from a ser
   run: async (context, flags, args) => {
     if (args.length === 0 || args.some((arg) => arg.includes('=')))
       throw new UsageError('this command takes names');
-    return await applyEnvChange(context, await selectedComposeJob(context, flags), {
+    return await applyEnvChange(context, await selectedForEdit(context, flags), {
       Items: {},
       Unset: args,
     });
@@ -148,7 +160,7 @@ has only what its files say. Only the Compose file removes a variable from a ser
  */
 async function valuesOf(
   context: CommandContext,
-  selected: Selected,
+  selected: Edited,
   args: readonly string[],
 ): Promise<Record<string, string>> {
   const [name] = args;
@@ -160,7 +172,7 @@ async function valuesOf(
     );
   if (name === '-') return parseEnvLines(await context.readInput('-', maxProjectEnvironmentBytes));
 
-  const { EnvNames } = await readProject(selected);
+  const { EnvNames } = selected.exists ? await readProject(selected) : {};
   const value = EnvNames?.some(({ Name, IsBinary }) => Name === name && IsBinary)
     ? Buffer.from(await context.readBytes('-', maxProjectEnvironmentBytes)).toString('base64')
     : (await context.readInput('-', maxProjectEnvironmentBytes)).replace(/^(.*)\r?\n$/, '$1');
@@ -192,12 +204,18 @@ function parseEnvLines(text: string): Record<string, string> {
   return values;
 }
 
+interface EnvChange {
+  readonly Items: Record<string, string>;
+  readonly Unset: readonly string[];
+}
+
 async function applyEnvChange(
   context: CommandContext,
-  selected: Selected,
-  body: { readonly Items: Record<string, string>; readonly Unset: readonly string[] },
+  selected: Edited,
+  body: EnvChange,
 ): Promise<number> {
   const { api, session } = selected;
+  if (!selected.exists) return await setFirstValues(selected, body);
   const before = await readProject(selected);
   const { ID: id } = before;
   const { Operation: operation, NeedsRelease } = await api.client.value(routes.project.env, {
@@ -216,6 +234,15 @@ async function applyEnvChange(
     session.step(NeedsRelease ? `Stored ${name}: it applies with the next ${up}` : setText(name, after));
   for (const name of body.Unset) session.step(unsetText(name, before, after, Boolean(operation)));
   return NeedsRelease ? incompleteExitCode : 0;
+}
+
+/** Gives values to the Git source that waits to release a project for the first time. */
+async function setFirstValues({ api, session, job }: Edited, body: EnvChange): Promise<number> {
+  const stored = await unlessStatus([404], api.client.value(routes.project.env, { params: { id: job.ID }, body }));
+  if (!stored) await requireComposeJob(session, job.ID);
+  for (const name of Object.keys(body.Items)) session.step(`Stored ${name} for the first release from Git`);
+  for (const name of body.Unset) session.step(`Deleted ${name}`);
+  return stored ? 0 : 1;
 }
 
 const rowOf = ({ EnvNames }: Project, name: string) => EnvNames?.find(({ Name }) => Name === name);

@@ -76,6 +76,9 @@ const issueKinds = {
   },
 
   // Git sources and images
+  'git-commit-blocked': { severity: 'medium' },
+  'git-commit-failed': { severity: 'medium' },
+  'git-commit-waiting': { severity: 'medium' },
   'git-source-failing': { severity: 'medium' },
   'git-source-held': { severity: 'low' },
   'image-incomplete': { severity: 'high' },

@@ -1,0 +1,168 @@
+// SPDX-License-Identifier: MPL-2.0
+// Runs `compose up` for one commit of a Git source, until its release is submitted. Where that command would ask a
+// person, this reports the question.
+
+import { existsSync } from 'node:fs';
+import { relative } from 'node:path';
+import { ApiError, routes, unlessStatus } from '@serai/api';
+import { AppError } from '#base';
+import {
+  buildOnNode,
+  type ComposeProject,
+  type ComposeSession,
+  composeNames,
+  composeUp,
+  missingVariables,
+  shownFindings,
+  type UpRequest,
+  type UpSession,
+  withClusterValues,
+} from '#compose';
+import type { GitReleaseRefusal, GitReleaseReport, GitReleaseRequest } from '#model';
+import { unplacedLines } from '../../compose/unplaced.ts';
+import { readCheckout } from './read-checkout.ts';
+import { ReleaseLog } from './release-log.ts';
+
+/** The checkout, the connection with the source's token, and the channel to the leader. */
+interface Surroundings extends Pick<ComposeSession, 'client' | 'address' | 'clock' | 'signal'> {
+  readonly root: string;
+  readonly report: (report: GitReleaseReport) => void;
+}
+
+/** Ends a release that can't continue without a person. */
+class Blocked extends Error {
+  readonly refusal: GitReleaseRefusal;
+
+  constructor(details: Omit<GitReleaseRefusal, 'State'>) {
+    super(details.Reason);
+    this.refusal = { ...details, State: 'blocked' };
+  }
+}
+
+/** Builds and submits a commit's release, or reports why not. */
+export async function releaseCommit(request: GitReleaseRequest, around: Surroundings): Promise<void> {
+  const log = new ReleaseLog((text) => around.report({ kind: 'log', text }));
+  log.conceal([request.token, ...Object.values(request.values)]);
+  log.line(`==> Reading commit ${request.commit.slice(0, 12)}`);
+  try {
+    const session = sessionOf(request, around, log);
+    const source = await readWithValues(session, request, around, log);
+    const { plan, outcome } = await composeUp(session, source, upRequestOf(request, source, around.root));
+    if ('operation' in outcome) return session.step(`Releasing "${plan.job.ID}"`);
+
+    const hasNodes = Object.values(outcome.unplaced).some(({ NodesEvaluated }) => NodesEvaluated > 0);
+    const why = [`no node can run ${Object.keys(outcome.unplaced).join(', ')} now`];
+    const lines = [...why, ...unplacedLines(outcome.unplaced, plan.spec), plan.requirements];
+    throw new AppError(hasNodes ? 'invalid' : 'unavailable', lines.join('\n').trim());
+  } catch (error) {
+    log.flush();
+    const refusal = error instanceof Blocked ? error.refusal : failureOf(error);
+    const Reason = log.redacted(refusal.Reason).replaceAll(`${around.root}/`, '');
+    around.report({ kind: 'refused', refusal: { ...refusal, Reason } });
+  }
+}
+
+/** An outage is no fault of the commit. */
+function failureOf(error: unknown): GitReleaseRefusal {
+  if (error instanceof ApiError)
+    return { State: error.status >= 500 || error.status === 429 ? 'queued' : 'failed', Reason: error.text.trim() };
+  const { code, message } = AppError.from(error);
+  return { State: code === 'unavailable' ? 'queued' : 'failed', Reason: message };
+}
+
+/** Reads the project with the cluster's values. @throws Blocked if it uses a variable that has none */
+async function readWithValues(
+  session: UpSession,
+  request: GitReleaseRequest,
+  { root, report }: Surroundings,
+  log: ReleaseLog,
+): Promise<ComposeProject> {
+  const ofFiles = await readCheckout(root, request, {});
+  const { job: id } = composeNames(ofFiles);
+  report({ kind: 'project', id });
+  if (!request.compose.EnvFiles?.length && existsSync(ofFiles.files?.absolute('.env') ?? ''))
+    session.note(`.env is not read. To use it, run "serai git update -env-file=.env ${request.source}"`);
+
+  const record = await unlessStatus([404], session.client.value(routes.project.get, { params: { id } }));
+  const stored = new Set(record?.StoredValues?.map(({ Name }) => Name));
+  const first = Object.entries(request.values).filter(([name]) => !stored.has(name));
+  // The next release would return to the file's value.
+  for (const [name, value] of first)
+    if ((ofFiles.variables?.[name] || value) !== value)
+      throw new AppError(
+        'conflict',
+        `${name} was set in the cluster, and an env file has another value: remove that, or run "${session.suggested(`env unset ${name}`)}"`,
+      );
+
+  const read = first.length > 0 ? await readCheckout(root, request, Object.fromEntries(first)) : ofFiles;
+  const source = await withClusterValues(session, read);
+  log.conceal(concealedValues(source));
+  const MissingValues = missingVariables(source);
+  if (MissingValues.length === 0) return source;
+  throw new Blocked({ MissingValues, Reason: `the cluster has no value for ${MissingValues.join(', ')}` });
+}
+
+function concealedValues({ cluster, variables }: ComposeProject): string[] {
+  return Object.entries({ ...cluster?.values, ...variables }).flatMap(([name, value = '']) =>
+    /^(PWD|COMPOSE_\w+)$/.test(name) ? [] : value,
+  );
+}
+
+const upRequestOf = (
+  { compose, commit }: GitReleaseRequest,
+  { paths, files }: ComposeProject,
+  root: string,
+): UpRequest => ({
+  profiles: compose.Profiles ?? [],
+  envFiles: compose.EnvFiles ?? [],
+  isNamed: compose.ProjectName !== '',
+  files: paths && { ...paths, Directory: relative(root, files?.absolute('.') ?? root) || '.' },
+  commit,
+  // The branch decides which commit runs, also after a force push.
+  commitWarnings: async () => [],
+  hostname: '',
+  volumes: '',
+  ingress: undefined,
+  swarm: undefined,
+  build: undefined,
+  migrate: false,
+  pull: false,
+  sharesData: false,
+  allowEgress: false,
+});
+
+function sessionOf(request: GitReleaseRequest, around: Surroundings, log: ReleaseLog): UpSession {
+  const { namespace, compose, source } = request;
+  const { root, client, address, clock, signal } = around;
+  const session: UpSession = {
+    ...{ client, address, clock, signal, namespace },
+    cwd: root,
+    env: process.env,
+    suggested: (words) => `serai compose ${words}`,
+    step: (text) => log.line(`==> ${text}`),
+    note: (text) => log.line(`note  ${text}`),
+    warn: (text) => log.line(text),
+    report: (findings) => {
+      for (const { text } of shownFindings(findings, { verbose: false })) session.note(text);
+    },
+    confirm: async (losses) => {
+      const Losses = [...request.losses, ...losses.map(({ text }) => log.redacted(text))];
+      if (Losses.some((text) => !request.accepted.includes(text)))
+        throw new Blocked({ Losses, Reason: Losses.join('\n') });
+    },
+    follow: () => Promise.reject(new AppError('internal', 'only the leader follows this release')),
+    buildOutput: (chunk) => log.write(chunk),
+    pushing: (_, push) => push(() => {}),
+    buildRemotely: async (service, build, prefer) => {
+      if (compose.BuildNode === '')
+        throw new AppError(
+          'invalid',
+          `${service} has "build", but the source has no build node: run "serai git update -build-node=NODE ${source}"`,
+        );
+      session.step(`Building ${service} on ${compose.BuildNode}`);
+      const target = { node: compose.BuildNode, owner: source, root, prefer, onLog: (text: string) => log.write(text) };
+      return (await buildOnNode(session, build, target)).image.ID;
+    },
+  };
+  return session;
+}

@@ -1,0 +1,223 @@
+// SPDX-License-Identifier: MPL-2.0
+// Takes the newest commit of each Compose source through its build and release, on the leader.
+
+import { type GitCommit, GitCompose, isOperationOpen, make } from '@serai/api';
+import { AppError, poll, Semaphore, type TaskSet } from '#base';
+import type { GitReleaseRefusal, GitReleaseReport, GitReleaseRequest } from '#model';
+import { awaitsGitRelease, type GitSourceRow, gitOverride, type StateReader, withGitCommit } from '#state';
+import { openGitSecrets } from '../keyring/git-secrets.ts';
+import type { ApplyContext, ComposeCheckout } from './context.ts';
+import { boundedReason, logTail, releaseObstacle, settleGitRelease } from './git-results.ts';
+
+/** Maximum number of commits that the leader builds at once. Others stay queued. */
+const maxConcurrentGitBuilds = 4;
+/** Interval at which a running build's log is stored, in milliseconds. */
+const storeLogMs = 3_000;
+/** Longest time in milliseconds before a commit is tried again after an outage. */
+const outageRetryMs = 30_000;
+
+/** The work on one commit of a source, until its release is submitted or refused. */
+interface Attempt {
+  readonly number: number;
+  readonly abort: AbortController;
+  readonly ended: Promise<void>;
+  isBuilding: boolean;
+}
+
+const releasingCommit = ({ Commits }: GitSourceRow): GitCommit | undefined =>
+  Commits?.find(({ State }) => State === 'releasing');
+
+/** Builds and releases the commits that syncs have queued. All progress is in the state, so the next leader continues. */
+export class GitReleases {
+  readonly #context: ApplyContext;
+  readonly #attempts = new Map<string, Attempt>();
+  readonly #retryAtMs = new Map<string, number>();
+  readonly #building = new Semaphore(maxConcurrentGitBuilds);
+  #term: TaskSet | undefined;
+
+  constructor(context: ApplyContext) {
+    this.#context = context;
+  }
+
+  /** Stops the builds that are no longer wanted, and records the releases that have ended. Builds end with `term`. */
+  tick(term: TaskSet): void {
+    this.#term = term;
+    const state = this.#context.store.snapshot();
+    for (const name of this.#retryAtMs.keys()) if (!state.get('gitSources', name)) this.#retryAtMs.delete(name);
+    for (const [name, attempt] of this.#attempts)
+      if (!isCurrent(attempt, state.get('gitSources', name))) attempt.abort.abort();
+    for (const source of state.list('gitSources')) {
+      const commit = releasingCommit(source);
+      const operation = commit && state.get('operations', commit.OperationID);
+      // The build's log is stored first.
+      const isLogged = this.#attempts.get(source.Name)?.number !== commit?.Number;
+      if (commit && isLogged && !(operation && isOperationOpen(operation)))
+        term.run(`release of Git source ${source.Name}`, async () => {
+          await this.#context.writes.write('record Git release', (tx) =>
+            settleGitRelease(this.#context, tx, source.Name),
+          );
+        });
+    }
+  }
+
+  /** Whether a source's newest commit waits for its files. */
+  needsCheckout(source: GitSourceRow): boolean {
+    const attempt = this.#attempts.get(source.Name);
+    const isTaken = attempt !== undefined && isCurrent(attempt, source) && !attempt.abort.signal.aborted;
+    return !source.Paused && awaitsGitRelease(source.Commits?.[0]) && !isTaken;
+  }
+
+  /** Returns the monotonic time at which a source's newest commit needs a sync. */
+  dueMs(source: GitSourceRow): number {
+    if (!this.needsCheckout(source)) return Number.POSITIVE_INFINITY;
+    const hasFailed = source.Error !== '' || source.Commits?.[0]?.Reason !== '';
+    return hasFailed ? (this.#retryAtMs.get(source.Name) ?? 0) : 0;
+  }
+
+  /** Delays the next attempt of a source, in case this one meets an outage. */
+  postpone(name: string): void {
+    this.#retryAtMs.set(name, this.#context.clock.monotonicMs() + outageRetryMs);
+  }
+
+  /** Begins to release a source's newest commit if that waits for this checkout, which is removed in the end. */
+  async start(name: string, commit: string, checkout: ComposeCheckout): Promise<void> {
+    const source = this.#context.store.snapshot().get('gitSources', name);
+    const newest = source?.Commits?.[0];
+    const term = this.#term;
+    if (!source || newest?.Commit !== commit || !this.needsCheckout(source) || !term || term.signal.aborted)
+      return await checkout.remove();
+
+    const stopped = this.stop(name);
+    const { promise: ended, resolve } = Promise.withResolvers<void>();
+    const attempt = { number: newest.Number, abort: new AbortController(), ended, isBuilding: false };
+    this.#attempts.set(name, attempt);
+    term.run(`commit of Git source ${name}`, async (ofTerm) => {
+      const signal = AbortSignal.any([ofTerm, attempt.abort.signal]);
+      try {
+        await stopped;
+        await this.#awaitEarlierRelease(name, signal);
+        await this.#building.run(signal, () => this.#build(name, attempt, checkout, signal));
+      } catch (error) {
+        if (!signal.aborted) throw error;
+      } finally {
+        this.postpone(name);
+        if (this.#attempts.get(name) === attempt) this.#attempts.delete(name);
+        await checkout.remove().finally(resolve);
+      }
+    });
+  }
+
+  /** Stops a source's build, and waits until its process has ended. */
+  async stop(name: string): Promise<void> {
+    const attempt = this.#attempts.get(name);
+    attempt?.abort.abort();
+    await attempt?.ended;
+  }
+
+  /** A release is planned against the project as the one before it has left it. */
+  async #awaitEarlierRelease(name: string, signal: AbortSignal): Promise<void> {
+    const { store, clock } = this.#context;
+    await poll({ clock, signal }, { everyMs: 250, forMs: Number.POSITIVE_INFINITY }, async () => {
+      const source = store.snapshot().get('gitSources', name);
+      return !source || !releasingCommit(source);
+    });
+    signal.throwIfAborted();
+  }
+
+  async #build(name: string, attempt: Attempt, checkout: ComposeCheckout, signal: AbortSignal): Promise<void> {
+    const { clock } = this.#context;
+    const begun = { State: 'building', Reason: '', Log: '', Started: clock.nowIso() };
+    const source = await this.#change(name, attempt, (row, commit) => withGitCommit(row, commit, begun));
+    if (!source) return;
+    attempt.isBuilding = true;
+
+    let Log = '';
+    let storedAtMs = clock.monotonicMs();
+    let refusal: GitReleaseRefusal | undefined;
+    const onReport = async (report: GitReleaseReport): Promise<void> => {
+      if (report.kind === 'refused') refusal ??= report.refusal;
+      else if (report.kind === 'project') await this.#claimProject(name, attempt, report.id);
+      else Log = logTail(Log + report.text);
+      if (clock.monotonicMs() < storedAtMs + storeLogMs) return;
+      storedAtMs = clock.monotonicMs();
+      await this.#change(name, attempt, (row, commit) => withGitCommit(row, commit, { Log }));
+    };
+    await checkout.release(this.#requestFor(source), { signal, onReport }).catch((error: unknown) => {
+      const { code, message } = AppError.from(error);
+      refusal ??= { State: code === 'limit' ? 'failed' : 'queued', Reason: message };
+    });
+
+    await this.#context.writes.write('record Git build', (tx) => {
+      const row = tx.get('gitSources', name);
+      const commit = row?.Commits?.find((each) => each.Number === attempt.number);
+      if (!row || !commit || row.CreateIndex !== source.CreateIndex) return;
+      const result = signal.aborted ? { State: 'queued' } : resultOf(refusal, clock.nowIso());
+      // Submitting the release has changed the state already.
+      const isOpen = commit.State === 'building';
+      tx.put('gitSources', withGitCommit(row, commit, { Log, ...(isOpen && result) }));
+    });
+  }
+
+  /** Records which project a source releases. @throws AppError if it may not */
+  async #claimProject(name: string, attempt: Attempt, Project: string): Promise<void> {
+    let obstacle: string | undefined;
+    await this.#change(name, attempt, (row, _, state) => {
+      obstacle = releaseObstacle(this.#context, state, { ...row, Project });
+      return obstacle || row.Project === Project ? row : withProject(row, Project);
+    });
+    if (obstacle) throw new AppError('denied', obstacle);
+  }
+
+  #requestFor(source: GitSourceRow): GitReleaseRequest {
+    const { keyring, store } = this.#context;
+    const { Token, Values } = openGitSecrets(keyring, source);
+    const override = gitOverride(store.snapshot(), source);
+    return {
+      source: source.Name,
+      namespace: source.Namespace,
+      token: Token,
+      commit: source.Commits?.[0]?.Commit ?? '',
+      repository: /([^/:]+?)(\.git)?\/?$/.exec(source.URL)?.[1] ?? source.Name,
+      path: source.Path,
+      compose: source.Compose ?? make(GitCompose, {}),
+      values: Values ?? {},
+      losses: override ? [override] : [],
+      accepted: source.Commits?.[0]?.Accepted ?? [],
+    };
+  }
+
+  /** Changes a source if the attempt is still wanted, and returns the result. */
+  async #change(
+    name: string,
+    attempt: Attempt,
+    change: (source: GitSourceRow, commit: GitCommit, state: StateReader) => GitSourceRow,
+  ): Promise<GitSourceRow | undefined> {
+    const { result } = await this.#context.writes.write('record Git build', (tx) => {
+      const source = tx.get('gitSources', name);
+      const commit = source?.Commits?.[0];
+      if (!source || !commit || !isCurrent(attempt, source) || attempt.abort.signal.aborted) return undefined;
+      const changed = change(source, commit, tx);
+      if (changed !== source) tx.put('gitSources', changed);
+      return changed;
+    });
+    return result;
+  }
+}
+
+/** Whether an attempt is for a source's newest commit, and nothing has stopped it or queued that commit again. */
+function isCurrent({ number, isBuilding }: Attempt, source: GitSourceRow | undefined): boolean {
+  const newest = source?.Commits?.[0];
+  if (!source || source.Paused || newest?.Number !== number) return false;
+  return isBuilding ? newest.State !== 'queued' : awaitsGitRelease(newest);
+}
+
+/** What someone has done to another project says nothing about this one. */
+const withProject = ({ KnownRelease: _, ...source }: GitSourceRow, Project: string): GitSourceRow => ({
+  ...source,
+  Project,
+});
+
+function resultOf(refusal: GitReleaseRefusal | undefined, nowIso: string): Partial<GitCommit> {
+  const { State = 'queued', Reason = 'its process was interrupted', ...details } = refusal ?? {};
+  return { ...details, State, Reason: boundedReason(Reason), ...(State !== 'queued' && { Ended: nowIso }) };
+}

@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: MPL-2.0
+// A Git source as the API and `attention` show it. Pure.
+
+import type { GitCommit, GitSource } from '@serai/api';
+import { type GitSourceRow, gitOverride, type StateReader } from '#state';
+
+/** Returns the commit whose problem a source has. An earlier failure counts until a later commit has a result. */
+export function troubledCommit({ Commits }: GitSourceRow): GitCommit | undefined {
+  const decided = Commits?.find(({ State, Reason }) =>
+    State === 'queued' ? Reason !== '' : ['released', 'failed', 'blocked'].includes(State),
+  );
+  return decided?.State === 'released' ? undefined : decided;
+}
+
+/** Returns the command that releases a source's commit despite its losses. */
+export const acceptCommand = ({ Name }: GitSourceRow, { Commit }: GitCommit): string =>
+  `serai git accept ${Name} ${Commit.slice(0, 12)}`;
+
+/** Returns the command that lets a blocked commit continue, or undefined if it is not blocked. */
+export function unblockCommand(source: GitSourceRow, commit: GitCommit): string | undefined {
+  if (commit.State !== 'blocked') return undefined;
+  const pairs = (commit.MissingValues ?? []).map((name) => `${name}=VALUE`);
+  return pairs.length > 0
+    ? `serai compose env set -namespace=${source.Namespace} -project-name=${source.Project} ${pairs.join(' ')}`
+    : acceptCommand(source, commit);
+}
+
+/** Returns a source without its credentials. For a Compose project, `Error` and `Held` come from its commits. */
+export function gitSourceView(state: StateReader, row: GitSourceRow, withLogs = false): GitSource {
+  const { Sealed: _sealed, KnownRelease: _known, ...source } = row;
+  const [newest] = row.Commits ?? [];
+  if (!newest) return source;
+
+  const override = newest.State === 'released' ? gitOverride(state, row) : undefined;
+  const troubled = row.Error === '' ? troubledCommit(row) : undefined;
+  const command = troubled && unblockCommand(row, troubled);
+  return {
+    ...source,
+    Commits: (row.Commits ?? []).map((each) => ({
+      ...each,
+      Reason: (each.State === 'queued' && row.Error) || each.Reason,
+      Log: withLogs ? each.Log : '',
+    })),
+    Held: override ? [`${override}. To release the commit again: ${acceptCommand(row, newest)}`] : [],
+    ...(troubled && {
+      Error: `commit ${troubled.Commit.slice(0, 12)}: ${troubled.Reason}${command ? `\nTo continue: ${command}` : ''}`,
+      FailingSince: troubled.State === 'queued' ? troubled.Fetched : troubled.Ended,
+    }),
+  };
+}

@@ -47,3 +47,4 @@ export {
   requireComposeJob,
 } from './release/session.ts';
 export { composeAddresses, composeUp, prepareRelease, type UpSession } from './release/up.ts';
+export { buildOnNode } from './release/node-build.ts';

@@ -3,11 +3,13 @@
 import type { ApplyObject } from '@serai/api';
 import type { GitReleaseReport, GitReleaseRequest } from '#model';
 import type { RpcCaller } from '#rpc';
+import type { RegionAuthorizer } from '../authz/authorizer.ts';
 import type { JobContext } from '../jobs/context.ts';
 import type { VolumeContext } from '../volumes/context.ts';
 
 /** Server dependencies of declarative configuration. */
 export interface ApplyContext extends JobContext, VolumeContext {
+  readonly authorizer: RegionAuthorizer;
   /** Calls this server's own endpoints, which authorize each call by its token. */
   readonly self: () => Pick<RpcCaller, 'call'>;
   readonly readGitSource?: ReadGitSource | undefined;

@@ -23,7 +23,7 @@ export function requireProtectedPassword(url: string, password: string): void {
 
 /** Whether a source has a setting that only a Compose project can have. */
 export const namesCompose = ({ Compose }: { readonly Compose?: GitCompose }): boolean =>
-  Object.values(Compose ?? {}).some((value) => Boolean(value?.length));
+  Object.values({ ...Compose }).some((value) => Boolean(value?.length));
 
 /** Returns a Git source's settings with their defaults. @throws AppError `invalid` */
 export function checkGitSourceSpec(name: string, given: GitSourceSpec, hasAcls: boolean): GitSourceSpec {

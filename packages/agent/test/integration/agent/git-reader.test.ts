@@ -52,12 +52,12 @@ function setUp(t: TestContext) {
   });
   const clock = new VirtualClock();
   const open = t.mock.method(Supervisor.prototype, 'open');
-  const reader = gitSourceReader({ dataDir, artifacts }, { clock, random: seededRandom(1), log: nullLogger });
+  const reader = gitSourceReader({ dataDir, artifacts }, { clock, random: seededRandom(1), log: nullLogger, serveApi: () => {} });
   /** Starts to read the source. The outcome is the commit or the error's message. */
   const start = () => {
     const fetcher = new FakeExec({ ...emptyTaskSetup, command: [], paths: { taskDir: '', localDir: '' } });
     open.mock.mockImplementation(async () => fetcher as unknown as SupervisorSession);
-    const outcome = reader(source, t.signal).then(
+    const outcome = reader({ ...source, compose: 'no' }, t.signal).then(
       ({ commit }) => commit,
       (error: Error) => error.message,
     );

@@ -87,6 +87,8 @@ const fileFlags = {
   signers: 'Signers',
 } as const;
 
+const composeFlags = ['compose-file', 'env-file', 'profile', 'project-name', 'build-node'] as const;
+
 /** Returns Compose settings with the flags that were given. An empty value clears one. */
 function composeSettings(flags: Flags<keyof typeof settingFlags>, before = make(GitCompose, {})): GitCompose {
   const listed = (flag: 'compose-file' | 'env-file' | 'profile'): string[] => flags.list(flag).filter(Boolean);
@@ -124,7 +126,7 @@ async function givenSettings(
   };
   const Compose = composeSettings(flags, before?.Compose);
   return {
-    ...((before?.Compose || Object.values(Compose).some((value) => value?.length)) && { Compose }),
+    ...(composeFlags.some((flag) => flags.has(flag)) && { Compose }),
     ...(flags.has('policy') && { Policies: flags.list('policy'), Management: false }),
     ...(flags.bool('management') && !flags.has('policy') && { Policies: null }),
     ...(flags.has('interval') && { Interval: flags.durationMs('interval') * 1e6 }),

@@ -77,7 +77,9 @@ export class ArtifactDownloader {
     const role = getter === 's3' ? await this.#roleVariables(url, options, target.signal) : {};
     target.signal.throwIfAborted();
     const command = isolated ? sandboxedFetcher : unsandboxedFetcher;
-    const session = await this.#deps.supervisor.open(command({ ...sandbox, extraPaths, env: { ...env, ...role } }));
+    const session = await this.#deps.supervisor.open(
+      command({ ...sandbox, extraPaths, env: { ...env, ...role } }),
+    );
     const timeoutMs = timeouts[`${getter}Ms`];
     const ends = Promise.withResolvers<never>();
     const onAbort = (): void => ends.reject(new AppError('canceled', 'the download was canceled'));
@@ -105,7 +107,9 @@ export class ArtifactDownloader {
   async openOffline(worker: string, directory: string): Promise<SupervisorSession> {
     const sandbox = await this.#sandbox(worker, { directory, owner: undefined });
     const offline = { heapMb: maxOfflineHeapMb };
-    return await this.#deps.supervisor.open(sandboxedFetcher({ ...sandbox, offline, extraPaths: [], env: {} }));
+    return await this.#deps.supervisor.open(
+      sandboxedFetcher({ ...sandbox, offline, extraPaths: [], env: {} }),
+    );
   }
 
   /** The agent gets the role's credentials, because a fetcher may not contact a metadata service. */

@@ -34,6 +34,7 @@ export type { UpRequest } from './release/existing-project.ts';
 export { hostSettingNotes } from './release/host-settings.ts';
 export { otherFiles, type ReleaseLoss } from './release/losses.ts';
 export { composeBuild, composePull } from './release/new-images.ts';
+export { buildOnNode } from './release/node-build.ts';
 export { previewRelease } from './release/preview.ts';
 export { servicesOfProfiles } from './release/profiles.ts';
 export { runDependencies, unreleasedImage, whyRunFromFiles } from './release/run-plan.ts';
@@ -47,4 +48,3 @@ export {
   requireComposeJob,
 } from './release/session.ts';
 export { composeAddresses, composeUp, prepareRelease, type UpSession } from './release/up.ts';
-export { buildOnNode } from './release/node-build.ts';

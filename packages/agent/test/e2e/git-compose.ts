@@ -54,10 +54,19 @@ const history = async (): Promise<string[]> =>
 
 test('a new project names what its policy lacks and its missing values, and is then released by itself', async () => {
   await machine.ok('ingress reserve -namespace=dev dev.test');
-  const commit = shop.push('one', { 'compose.yaml': compose(worker), 'site/index.html': 'one', '.env': 'PASSWORD=dev' });
+  const commit = shop.push('one', {
+    'compose.yaml': compose(worker),
+    'site/index.html': 'one',
+    '.env': 'PASSWORD=dev',
+  });
   const create = await shop.createCommand();
-  await machine.ok(`acl policy apply weak ${machine.file('weak.hcl', 'namespace "dev" { policy = "read" }')}`);
-  assert.match(await exits(1, create.replace('git-dev', 'weak')), /lacks submit-job, .*read on the variable nomad\/jobs\/shop/);
+  await machine.ok(
+    `acl policy apply weak ${machine.file('weak.hcl', 'namespace "dev" { policy = "read" }')}`,
+  );
+  assert.match(
+    await exits(1, create.replace('git-dev', 'weak')),
+    /lacks submit-job, .*read on the variable nomad\/jobs\/shop/,
+  );
   assert.match(await exits(1, 'git update -policy=git-dev dev'), /has no value for DOMAIN, PASSWORD/);
 
   const set = (await advice('compose env set')).replace('VALUE', 'dev.test').replace('VALUE', password);
@@ -68,20 +77,30 @@ test('a new project names what its policy lacks and its missing values, and is t
   await shop.serves('one');
   assert.equal(released.Release, 1);
   assert.match(released.Log, /\.env is not read/);
-  assert.equal(await machine.ok('compose exec -i=false web busybox printenv PASSWORD', deployer), `${password}\n`);
+  assert.equal(
+    await machine.ok('compose exec -i=false web busybox printenv PASSWORD', deployer),
+    `${password}\n`,
+  );
   assert.doesNotMatch(await attention(), /Git source/);
 });
 
 test('only those who may read logs in its namespace get the log of a commit', async () => {
-  await machine.ok(`acl policy apply jobs ${machine.file('jobs.hcl', 'namespace "dev" { capabilities = ["read-job"] }')}`);
+  await machine.ok(
+    `acl policy apply jobs ${machine.file('jobs.hcl', 'namespace "dev" { capabilities = ["read-job"] }')}`,
+  );
   const NOMAD_TOKEN = JSON.parse(await machine.ok('acl token create -policy=jobs -json')).SecretID;
-  assert.deepEqual((await shop.source({ ...env, NOMAD_TOKEN })).Commits?.map(({ Log }) => Log), ['']);
+  assert.deepEqual(
+    (await shop.source({ ...env, NOMAD_TOKEN })).Commits?.map(({ Log }) => Log),
+    [''],
+  );
   assert.match(await machine.ok('git status -log=latest dev', deployer), /Releasing "shop"/);
   assert.match(await exits(1, 'git status dev', { env: otherEnv }), /not found/);
 });
 
 test('a failed commit leaves the old one serving, shows no value, and only "git sync" tries it again', async () => {
-  const commit = shop.push('broken', { 'compose.yaml': compose(`${worker}\n  bad: { image: x, mem_limit: "\${PASSWORD}" }`) });
+  const commit = shop.push('broken', {
+    'compose.yaml': compose(`${worker}\n  bad: { image: x, mem_limit: "\${PASSWORD}" }`),
+  });
   const output = await exits(1, 'git sync dev', deployer);
   assert.match(output, /\[redacted\]/);
   assert.ok(!output.includes(password));
@@ -110,7 +129,7 @@ test('the removal of a service waits for consent to exactly that commit', async 
   assert.deepEqual((await history()).slice(0, 2), ['three released', 'two superseded']);
 });
 
-test('neither a sync nor the next commit undoes a rollback without consent', skipUnlessNightly, async () => {
+test('neither a sync nor the next commit undoes a rollback without consent', { skip: skipUnlessNightly() }, async () => {
   await machine.ok('compose rollback', deployer);
   assert.match(await exits(2, 'git sync dev', deployer), /Held: project shop runs release 3, a rollback/);
   shop.push('four', { 'compose.yaml': compose(worker), 'site/index.html': 'four' });
@@ -127,12 +146,15 @@ test('neither a sync nor the next commit undoes a rollback without consent', ski
   await shop.serves('four');
 });
 
-test('a value that only a release can change is released by itself', skipUnlessNightly, async () => {
+test('a value that only a release can change is released by itself', { skip: skipUnlessNightly() }, async () => {
   const commit = shop.git('rev-parse', 'HEAD');
   await machine.ok('ingress reserve -namespace=dev moved.test');
   await exits(2, 'compose env set DOMAIN=moved.test', deployer);
   await shop.until(commit, 'released');
-  assert.match(await machine.ok('compose ps', deployer) + await machine.ok('compose ls', deployer), /moved\.test/);
+  assert.match(
+    (await machine.ok('compose ps', deployer)) + (await machine.ok('compose ls', deployer)),
+    /moved\.test/,
+  );
 });
 
 test('a repository reads nothing outside itself, and builds nothing without a build node', async () => {

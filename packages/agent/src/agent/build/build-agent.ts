@@ -303,7 +303,10 @@ async function openDataDirectory({ options, lifecycle }: AgentBase): Promise<voi
 
 async function startServer(
   base: AgentBase,
-  { auditLog, ...shared }: Audit & OwnHandlers & Pick<ServerSideDependencies, 'tls' | 'onGossip' | 'serveApi'>,
+  {
+    auditLog,
+    ...shared
+  }: Audit & OwnHandlers & Pick<ServerSideDependencies, 'tls' | 'onGossip' | 'serveApi'>,
   { restart, signal = new AbortController().signal }: AgentHooks & StartOptions,
 ): Promise<ServerSide | undefined> {
   const { options, hub, random } = base;

@@ -75,7 +75,8 @@ export function gitSourceReader(
       };
       try {
         const declared =
-          compose !== 'yes' && (await parsing.run(signal, () => readRepositoryAsync(input, { clock, signal })));
+          compose !== 'yes' &&
+          (await parsing.run(signal, () => readRepositoryAsync(input, { clock, signal })));
         if (declared && declared.objects.length > 0) return { commit, declared };
       } catch (error) {
         return { commit, error: AppError.from(error).message };

@@ -63,7 +63,10 @@ export const checkoutReleaser =
       if (failure) throw failure;
       if (exitCode === 0) return;
       throw hasStarted
-        ? new AppError('limit', `reading its files ended with exit code ${exitCode}, probably for lack of memory`)
+        ? new AppError(
+            'limit',
+            `reading its files ended with exit code ${exitCode}, probably for lack of memory`,
+          )
         : new AppError('unavailable', `this server could not start its sandbox: ${errorOutput.trim()}`);
     } finally {
       signal.removeEventListener('abort', cancel);

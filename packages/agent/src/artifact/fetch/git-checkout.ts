@@ -64,7 +64,10 @@ export async function checkOutBranch(
     if (checkout.signers !== '')
       await requireDescendant(git, { commit, applied: checkout.appliedCommit, url: source.url.href, ref });
     const subject = await git('log', '-1', `--format=%<(${maxSubjectLength},trunc)%s`, commit);
-    await writeFile(join(directory, fetchSubjectName), subject.replace(/\p{C}/gu, ' ').trim().slice(0, maxSubjectLength));
+    await writeFile(
+      join(directory, fetchSubjectName),
+      subject.replace(/\p{C}/gu, ' ').trim().slice(0, maxSubjectLength),
+    );
     await mkdir(content);
     await git(`--work-tree=${content}`, 'read-tree', '--reset', '-u', commit);
     await checkRepositorySize(directory, budget);

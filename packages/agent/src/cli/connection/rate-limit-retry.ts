@@ -15,7 +15,11 @@ export const maxBusyWaitMs = 60_000;
 /** Wraps a transport to retry 429 responses after their Retry-After delay. Streamed bodies are not retried. */
 export function withRateLimitRetries(
   send: ApiTransport,
-  { clock, signal, ui }: Pick<CommandContext, 'clock' | 'signal'> & { readonly ui: Pick<CommandContext['ui'], 'warn'> },
+  {
+    clock,
+    signal,
+    ui,
+  }: Pick<CommandContext, 'clock' | 'signal'> & { readonly ui: Pick<CommandContext['ui'], 'warn'> },
 ): ApiTransport {
   return async (request) => {
     for (let attempt = 0; ; attempt++) {

@@ -90,7 +90,9 @@ function braced(inner: string, scope: Interpolation, depth: number): string {
   if (operator.endsWith('+')) return isSet ? other() : '';
   if (operator.endsWith('?') && !isSet) {
     const fix = scope.envPaths ? ` (set it ${variablePlaces(scope.envPaths)})` : '';
-    throw new AppError('invalid', `the variable ${name} is needed: ${other() || 'it has no value'}${fix}`, { context: { variable: name } });
+    throw new AppError('invalid', `the variable ${name} is needed: ${other() || 'it has no value'}${fix}`, {
+      context: { variable: name },
+    });
   }
   return textOf(name, scope);
 }

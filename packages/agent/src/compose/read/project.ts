@@ -158,7 +158,10 @@ const isBelow = (root: string, path: string): boolean => `${path}/`.startsWith(`
 /** Returns an absolute path. @throws AppError `invalid` if it leaves the repository at `root`, also through a link */
 export function requireInside(root: string, path: string): string {
   if (isBelow(root, path) && (!existsSync(path) || isBelow(root, realpathSync(path)))) return path;
-  throw new AppError('invalid', `${isBelow(root, path) ? 'the target of ' : ''}${path} is outside the repository`);
+  throw new AppError(
+    'invalid',
+    `${isBelow(root, path) ? 'the target of ' : ''}${path} is outside the repository`,
+  );
 }
 
 /**

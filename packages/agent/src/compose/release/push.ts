@@ -35,7 +35,11 @@ export interface PushSession extends ComposeSession {
   /** The CLI's own directory, if it has one. */
   readonly configDirectory?: string | undefined;
   /** Builds and stores an image instead of this machine, and returns its ID. `prefer` is as in `PushOptions`. */
-  readonly buildRemotely?: (service: string, build: ComposeBuild, prefer: string | undefined) => Promise<string>;
+  readonly buildRemotely?: (
+    service: string,
+    build: ComposeBuild,
+    prefer: string | undefined,
+  ) => Promise<string>;
   readonly buildOutput: (chunk: Buffer) => void;
   readonly pushing: <T>(
     name: string,

@@ -47,7 +47,11 @@ export async function withClusterValues(
   if (!source.envSources || !source.files) return completed;
 
   const env = expandEnv(source.envSources, values);
-  return { ...completed, ...env, files: projectFiles(source.files.absolute('.'), env.variables, source.files.root) };
+  return {
+    ...completed,
+    ...env,
+    files: projectFiles(source.files.absolute('.'), env.variables, source.files.root),
+  };
 }
 
 /** Returns the values that the project's files have. @throws AppError `invalid` if one is missing, or they are too large */

@@ -66,4 +66,9 @@ export type ReadGitSource = (
     >
   > & { readonly compose: 'yes' | 'no' | 'maybe' },
   signal: AbortSignal,
-) => Promise<{ readonly commit: string; readonly declared?: CommitObjects; readonly checkout?: ComposeCheckout; readonly error?: string }>;
+) => Promise<{
+  readonly commit: string;
+  readonly declared?: CommitObjects;
+  readonly checkout?: ComposeCheckout;
+  readonly error?: string;
+}>;

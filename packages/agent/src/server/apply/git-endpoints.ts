@@ -16,7 +16,16 @@ import {
 } from '@serai/api';
 import { AppError, must } from '#base';
 import { equalObjects } from '#model';
-import { aclPolicy, aclToken, deleteGitSource, type GitSourceRow, gitOverride, type StateReader, type Tx, withGitRetry } from '#state';
+import {
+  aclPolicy,
+  aclToken,
+  deleteGitSource,
+  type GitSourceRow,
+  gitOverride,
+  type StateReader,
+  type Tx,
+  withGitRetry,
+} from '#state';
 import type { AccessGuard } from '../authz/guard.ts';
 import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
 import { queryMetaAt } from '../core/query.ts';
@@ -42,7 +51,9 @@ export function gitSourceEndpoints(context: ApplyContext): readonly Endpoint[] {
     endpoint(GitSource_List, (_, { guard }) => {
       const state = store.snapshot();
       return {
-        Sources: [...state.list('gitSources')].filter(guard.listFilter()).map((row) => gitSourceView(state, row)),
+        Sources: [...state.list('gitSources')]
+          .filter(guard.listFilter())
+          .map((row) => gitSourceView(state, row)),
         ...queryMetaAt(state.index),
       };
     }),
@@ -81,12 +92,16 @@ function retry(tx: Tx, name: string, accepted: string | undefined, nowIso: strin
   if (!source) throw notFound(name);
   const [newest] = source.Commits ?? [];
   if (!accepted) {
-    if (newest?.State === 'failed' || newest?.State === 'blocked') tx.put('gitSources', withGitRetry(source, nowIso));
+    if (newest?.State === 'failed' || newest?.State === 'blocked')
+      tx.put('gitSources', withGitRetry(source, nowIso));
     return;
   }
 
   if (accepted.length < 7 || !newest?.Commit.startsWith(accepted))
-    throw new AppError('conflict', `${accepted} is not the newest commit of Git source "${name}": see "serai git status ${name}"`);
+    throw new AppError(
+      'conflict',
+      `${accepted} is not the newest commit of Git source "${name}": see "serai git status ${name}"`,
+    );
   const override = newest.State === 'released' ? gitOverride(tx, source) : undefined;
   const losses = newest.State === 'blocked' ? (newest.Losses ?? []) : override ? [override] : [];
   if (losses.length === 0) throw new AppError('conflict', `commit ${accepted} has nothing to accept`);
@@ -95,7 +110,13 @@ function retry(tx: Tx, name: string, accepted: string | undefined, nowIso: strin
 
 /** Returns what a Compose project's release depends on, besides its commit and values. */
 const releaseSettings = ({ Path, AccessorID, Compose }: GitSourceRow): string =>
-  JSON.stringify([Path, AccessorID, Object.entries(Compose ?? {}).filter(([, value]) => value?.length).sort()]);
+  JSON.stringify([
+    Path,
+    AccessorID,
+    Object.entries(Compose ?? {})
+      .filter(([, value]) => value?.length)
+      .sort(),
+  ]);
 
 async function putSource(
   context: ApplyContext,

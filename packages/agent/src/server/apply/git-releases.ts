@@ -43,7 +43,8 @@ export class GitReleases {
   tick(term: TaskSet): void {
     this.#term = term;
     const state = this.#context.store.snapshot();
-    for (const name of this.#retryAtMs.keys()) if (!state.get('gitSources', name)) this.#retryAtMs.delete(name);
+    for (const name of this.#retryAtMs.keys())
+      if (!state.get('gitSources', name)) this.#retryAtMs.delete(name);
     for (const [name, attempt] of this.#attempts)
       if (!isCurrent(attempt, state.get('gitSources', name))) attempt.abort.abort();
     for (const source of state.list('gitSources')) {
@@ -124,7 +125,12 @@ export class GitReleases {
     signal.throwIfAborted();
   }
 
-  async #build(name: string, attempt: Attempt, checkout: ComposeCheckout, signal: AbortSignal): Promise<void> {
+  async #build(
+    name: string,
+    attempt: Attempt,
+    checkout: ComposeCheckout,
+    signal: AbortSignal,
+  ): Promise<void> {
     const { clock } = this.#context;
     const begun = { State: 'building', Reason: '', Log: '', Started: clock.nowIso() };
     const source = await this.#change(name, attempt, (row, commit) => withGitCommit(row, commit, begun));

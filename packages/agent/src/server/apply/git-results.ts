@@ -24,7 +24,9 @@ const releaseCapabilities = ['submit-job', 'read-job', 'host-volume-read', 'host
 
 /** Returns the end of a commit's log, which says so if the start is missing. */
 export const logTail = (log: string): string =>
-  log.length > maxGitLogLength ? `[earlier output dropped]\n${log.slice(-maxGitLogLength).toWellFormed()}` : log;
+  log.length > maxGitLogLength
+    ? `[earlier output dropped]\n${log.slice(-maxGitLogLength).toWellFormed()}`
+    : log;
 
 /** Shortens the reason why a commit was not released. */
 export const boundedReason = (text: string): string =>
@@ -39,7 +41,10 @@ export function releaseObstacle(
   const { Name, Namespace: namespace, Project } = source;
   const rival = state
     .list('gitSources')
-    .find((each) => each.Name !== Name && !each.Paused && each.Namespace === namespace && each.Project === Project);
+    .find(
+      (each) =>
+        each.Name !== Name && !each.Paused && each.Namespace === namespace && each.Project === Project,
+    );
   if (rival)
     return `Git source ${rival.Name} already releases project ${Project}: pause or delete it, or run "serai git update -project-name=NAME ${Name}"`;
 
@@ -49,7 +54,9 @@ export function releaseObstacle(
   const needed = [...releaseCapabilities, ...(source.Compose?.BuildNode ? ['read-fs' as const] : [])];
   const lacking = [
     ...needed.filter((capability) => !acl.allows({ on: 'namespace', namespace, capability })),
-    ...(acl.allows({ on: 'variable', namespace, path, capability: 'read' }) ? [] : [`read on the variable ${path}`]),
+    ...(acl.allows({ on: 'variable', namespace, path, capability: 'read' })
+      ? []
+      : [`read on the variable ${path}`]),
   ];
   if (lacking.length === 0) return undefined;
   return `the source's token lacks ${lacking.join(', ')} in namespace "${namespace}": add that to the policy ${source.Policies?.join(' or ')}, or run "serai git update -policy=NAME ${Name}"`;
@@ -79,9 +86,13 @@ export function settleGitRelease({ keyring, clock }: ApplyContext, tx: Tx, name:
 
   const secrets = openGitSecrets(keyring, source);
   const stored = new Map(currentRelease(project)?.Inputs.Values);
-  const Values = Object.fromEntries(Object.entries(secrets.Values ?? {}).filter(([each]) => !stored.has(each)));
+  const Values = Object.fromEntries(
+    Object.entries(secrets.Values ?? {}).filter(([each]) => !stored.has(each)),
+  );
   // A rollback that has waited for this release may have begun already.
-  const known = own ?? project?.Releases.findLast(({ Kind, Status }) => Kind !== 'environment' && Status === 'successful');
+  const known =
+    own ??
+    project?.Releases.findLast(({ Kind, Status }) => Kind !== 'environment' && Status === 'successful');
   tx.put('gitSources', {
     ...settled,
     AppliedCommit: commit.Commit,

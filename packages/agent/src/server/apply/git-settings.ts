@@ -64,7 +64,10 @@ export function checkGitSourceSpec(name: string, given: GitSourceSpec, hasAcls: 
       composeFiles.every((name) => name !== '' && !/^(\/|~|-$)/.test(name)),
       "Compose files and env files must be named by their paths in the repository, relative to the source's path",
     ],
-    [!spec.Prune || !namesCompose(spec), 'pruning applies only to job files: "serai git accept" removes a service'],
+    [
+      !spec.Prune || !namesCompose(spec),
+      'pruning applies only to job files: "serai git accept" removes a service',
+    ],
     [Interval >= interval.min && Interval <= interval.max, 'the interval must be between 5s and 24h'],
     [
       !isSsh || Username + Password + CACertPEM === '',

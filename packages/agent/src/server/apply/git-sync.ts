@@ -119,12 +119,16 @@ export class GitSourceSync {
     const { writes, clock, store } = this.#context;
     try {
       if (source.AccessorID === '')
-        throw new AppError('invalid', 'a Compose project is released with an ACL token, but ACLs are disabled');
+        throw new AppError(
+          'invalid',
+          'a Compose project is released with an ACL token, but ACLs are disabled',
+        );
       if (source.Commits?.[0]?.Commit !== Commit)
         await writes.write('queue Git commit', (tx) => {
           const stored = tx.get('gitSources', source.Name);
           const commit = { Commit, Subject: checkout.subject, Fetched: clock.nowIso() };
-          if (stored?.ModifyIndex === source.ModifyIndex) tx.put('gitSources', withQueuedGitCommit(stored, commit));
+          if (stored?.ModifyIndex === source.ModifyIndex)
+            tx.put('gitSources', withQueuedGitCommit(stored, commit));
         });
     } catch (error) {
       await checkout.remove();
@@ -148,7 +152,9 @@ export class GitSourceSync {
     const isChanged = store.snapshot().get('gitSources', source.Name)?.ModifyIndex !== source.ModifyIndex;
     if (isChanged || (source.AccessorID !== '' && !aclToken(store.snapshot(), source.AccessorID))) {
       await checkout?.remove();
-      return isChanged ? { Error: '' } : failed(`the source's ACL token was deleted; "serai git update ${source.Name}" creates a new one`);
+      return isChanged
+        ? { Error: '' }
+        : failed(`the source's ACL token was deleted; "serai git update ${source.Name}" creates a new one`);
     }
     if (checkout) await this.#queue(source, commit, checkout);
     if (checkout || source.Commits?.length) return { FetchedCommit: commit, Error: '' };

@@ -6,9 +6,14 @@ import type { GitSourceRow } from '#state';
 import type { Keyring } from './keyring.ts';
 import { gitSourcePurpose } from './sealed-fields.ts';
 
-const Secrets = struct('GitSourceSecrets', { Password: str, SSHKey: str, Token: str, Seed: str,
-/** The values of a Compose project that were set before it existed, until a release has stored them. */
-Values: opt(map(str)) });
+const Secrets = struct('GitSourceSecrets', {
+  Password: str,
+  SSHKey: str,
+  Token: str,
+  Seed: str,
+  /** The values of a Compose project that were set before it existed, until a release has stored them. */
+  Values: opt(map(str)),
+});
 
 /** Encrypts a Git source's credentials and ACL token for its row. */
 export const sealGitSecrets = (keyring: Keyring, name: string, secrets: Static<typeof Secrets>): string =>

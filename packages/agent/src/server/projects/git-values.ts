@@ -24,7 +24,10 @@ export function storeFirstValues(
   for (const name of Unset ?? [])
     if (!values.delete(name)) throw new AppError('invalid', `no value has the name ${name}`);
   if (!values.keys().every((name) => /^[A-Za-z_]\w{0,127}$/.test(name)))
-    throw new AppError('invalid', 'a name must have up to 128 letters, digits and "_", and not start with a digit');
+    throw new AppError(
+      'invalid',
+      'a name must have up to 128 letters, digits and "_", and not start with a digit',
+    );
   const tooLarge = environmentSizeError(values);
   if (tooLarge) throw new AppError('invalid', tooLarge);
 

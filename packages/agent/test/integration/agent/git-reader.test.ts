@@ -52,7 +52,10 @@ function setUp(t: TestContext) {
   });
   const clock = new VirtualClock();
   const open = t.mock.method(Supervisor.prototype, 'open');
-  const reader = gitSourceReader({ dataDir, artifacts }, { clock, random: seededRandom(1), log: nullLogger, serveApi: () => {} });
+  const reader = gitSourceReader(
+    { dataDir, artifacts },
+    { clock, random: seededRandom(1), log: nullLogger, serveApi: () => {} },
+  );
   /** Starts to read the source. The outcome is the commit or the error's message. */
   const start = () => {
     const fetcher = new FakeExec({ ...emptyTaskSetup, command: [], paths: { taskDir: '', localDir: '' } });

@@ -56,7 +56,11 @@ function unprinted(log: string, printed: string): string {
 }
 
 /** Prints the log of a source's newest commit while the servers work on it, and returns the source as it is then. */
-export async function followCommit(context: CommandContext, client: Api['client'], synced: GitSource): Promise<GitSource> {
+export async function followCommit(
+  context: CommandContext,
+  client: Api['client'],
+  synced: GitSource,
+): Promise<GitSource> {
   const when = (error: unknown): boolean => !(error instanceof ApiError) || error.status >= 500;
   const input = { params: { name: synced.Name } };
   let source = synced;

@@ -74,7 +74,11 @@ const settingFlags = {
     hint: 'name',
     help: "Name of the Compose project. Default: the name in the file, or else its directory's or repository's.",
   },
-  'build-node': { kind: 'text', hint: 'name', help: 'Node that builds the Compose services that have "build".' },
+  'build-node': {
+    kind: 'text',
+    hint: 'name',
+    help: 'Node that builds the Compose services that have "build".',
+  },
 } satisfies FlagSpecs;
 
 const textFlags = { url: 'URL', branch: 'Branch', path: 'Path', username: 'Username' } as const;
@@ -91,7 +95,8 @@ const composeFlags = ['compose-file', 'env-file', 'profile', 'project-name', 'bu
 
 /** Returns Compose settings with the flags that were given. An empty value clears one. */
 function composeSettings(flags: Flags<keyof typeof settingFlags>, before = make(GitCompose, {})): GitCompose {
-  const listed = (flag: 'compose-file' | 'env-file' | 'profile'): string[] => flags.list(flag).filter(Boolean);
+  const listed = (flag: 'compose-file' | 'env-file' | 'profile'): string[] =>
+    flags.list(flag).filter(Boolean);
   return {
     ...before,
     ...(flags.has('compose-file') && { Files: listed('compose-file') }),
@@ -162,7 +167,10 @@ async function syncAndShow(
   client: Api['client'],
   input: { params: { name: string }; query?: { retry?: boolean; accept?: string } },
 ): Promise<number> {
-  return show(context, await followCommit(context, client, await client.value(routes.gitSources.sync, input)));
+  return show(
+    context,
+    await followCommit(context, client, await client.value(routes.gitSources.sync, input)),
+  );
 }
 
 const short = (commit: string): string => commit.slice(0, 12) || 'none';
@@ -255,7 +263,11 @@ Lists the Git sources of all readable namespaces, or shows one with the result o
 of its Compose project.`,
   flags: {
     ...dataFlags,
-    log: { kind: 'text', hint: 'commit', help: 'Print the build log of this commit, or with "latest" of the newest. Needs read-logs.' },
+    log: {
+      kind: 'text',
+      hint: 'commit',
+      help: 'Print the build log of this commit, or with "latest" of the newest. Needs read-logs.',
+    },
   },
   usesApi: true,
   flagsAnywhere: true,
@@ -318,8 +330,12 @@ and only this commit. The exit code is that of "git sync".`,
   run: async (context, flags, args) => {
     exactArgs(args, 2, 'the name of the source and the commit');
     const [name = '', commit = ''] = args;
-    if (!/^[0-9a-f]{7,64}$/.test(commit)) throw new UsageError('the commit must have at least 7 digits of its ID');
-    return await syncAndShow(context, connect(context, flags).client, { params: { name }, query: { accept: commit } });
+    if (!/^[0-9a-f]{7,64}$/.test(commit))
+      throw new UsageError('the commit must have at least 7 digits of its ID');
+    return await syncAndShow(context, connect(context, flags).client, {
+      params: { name },
+      query: { accept: commit },
+    });
   },
 });
 

@@ -209,11 +209,7 @@ interface EnvChange {
   readonly Unset: readonly string[];
 }
 
-async function applyEnvChange(
-  context: CommandContext,
-  selected: Edited,
-  body: EnvChange,
-): Promise<number> {
+async function applyEnvChange(context: CommandContext, selected: Edited, body: EnvChange): Promise<number> {
   const { api, session } = selected;
   if (!selected.exists) return await setFirstValues(selected, body);
   const before = await readProject(selected);
@@ -238,7 +234,10 @@ async function applyEnvChange(
 
 /** Gives values to the Git source that waits to release a project for the first time. */
 async function setFirstValues({ api, session, job }: Edited, body: EnvChange): Promise<number> {
-  const stored = await unlessStatus([404], api.client.value(routes.project.env, { params: { id: job.ID }, body }));
+  const stored = await unlessStatus(
+    [404],
+    api.client.value(routes.project.env, { params: { id: job.ID }, body }),
+  );
   if (!stored) await requireComposeJob(session, job.ID);
   for (const name of Object.keys(body.Items)) session.step(`Stored ${name} for the first release from Git`);
   for (const name of body.Unset) session.step(`Deleted ${name}`);

@@ -27,12 +27,19 @@ function commitIssue(source: GitSourceRow, commit: GitCommit) {
       notifyFromMs: Date.parse(Fetched) + quietOutageMs,
     };
   if (!command)
-    return { ...common, ...ofKind('git-commit-failed'), what: `${named} has failed`, next: 'read its log, and push a fix' };
+    return {
+      ...common,
+      ...ofKind('git-commit-failed'),
+      what: `${named} has failed`,
+      next: 'read its log, and push a fix',
+    };
   return {
     ...common,
     ...ofKind('git-commit-blocked'),
     what: `${named} needs ${MissingValues?.length ? 'values' : 'your consent'}`,
-    next: MissingValues?.length ? 'set them; the commit is then released by itself' : 'accept that, or push a fix',
+    next: MissingValues?.length
+      ? 'set them; the commit is then released by itself'
+      : 'accept that, or push a fix',
     command,
   };
 }

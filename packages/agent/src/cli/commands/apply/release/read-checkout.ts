@@ -29,7 +29,11 @@ export async function readCheckout(
   // A committed .env usually has the values for development.
   const env = { ...values, PWD: cwd, COMPOSE_DISABLE_ENV_FILE: '1' };
   const { readFile } = projectFiles(cwd, {}, root);
-  const read = await readComposeProject({ cwd, env, readInput: async (name) => readFile(name) }, flags, given);
+  const read = await readComposeProject(
+    { cwd, env, readInput: async (name) => readFile(name) },
+    flags,
+    given,
+  );
 
   const directory = read.files?.absolute('.') ?? cwd;
   const source = {

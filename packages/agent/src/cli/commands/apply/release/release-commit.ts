@@ -65,7 +65,10 @@ export async function releaseCommit(request: GitReleaseRequest, around: Surround
 /** An outage is no fault of the commit. */
 function failureOf(error: unknown): GitReleaseRefusal {
   if (error instanceof ApiError)
-    return { State: error.status >= 500 || error.status === 429 ? 'queued' : 'failed', Reason: error.text.trim() };
+    return {
+      State: error.status >= 500 || error.status === 429 ? 'queued' : 'failed',
+      Reason: error.text.trim(),
+    };
   const { code, message } = AppError.from(error);
   return { State: code === 'unavailable' ? 'queued' : 'failed', Reason: message };
 }
@@ -160,7 +163,13 @@ function sessionOf(request: GitReleaseRequest, around: Surroundings, log: Releas
           `${service} has "build", but the source has no build node: run "serai git update -build-node=NODE ${source}"`,
         );
       session.step(`Building ${service} on ${compose.BuildNode}`);
-      const target = { node: compose.BuildNode, owner: source, root, prefer, onLog: (text: string) => log.write(text) };
+      const target = {
+        node: compose.BuildNode,
+        owner: source,
+        root,
+        prefer,
+        onLog: (text: string) => log.write(text),
+      };
       return (await buildOnNode(session, build, target)).image.ID;
     },
   };

@@ -29,7 +29,9 @@ export class ReleaseLog {
         each,
         encodeURIComponent(each),
         JSON.stringify(each).slice(1, -1),
-        Buffer.from(each).toString('base64').replace(/={1,2}$/, ''),
+        Buffer.from(each)
+          .toString('base64')
+          .replace(/={1,2}$/, ''),
       ]);
     this.#secrets = [...new Set([...this.#secrets, ...forms])].sort((a, b) => b.length - a.length);
   }

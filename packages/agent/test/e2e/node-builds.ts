@@ -103,7 +103,7 @@ test('an aborted build stops, and a damaged disk is replaced', async () => {
   const onLog = (log: string): void => void (/^waiting/m.test(log) && stop.abort());
   await assert.rejects(machine.build(shop, 'RUN echo waiting; sleep 999', { signal: stop.signal, onLog }), { name: 'AbortError' });
   await machine.untilIdle();
-  await eventually('the disk', waitTimeoutMs, async () => assert.doesNotMatch(diskOf('shop'), /in-use/));
+  await eventually('the disk', waitTimeoutMs, () => !diskOf('shop').endsWith('in-use') || undefined);
   writeFileSync(diskOf('shop'), Buffer.alloc(8192), { flag: 'r+' });
   await machine.build(shop, 'RUN true');
 });

@@ -2,9 +2,9 @@
 // The disk of a namespace's builds: a file of fixed size with its own file system. It holds the cache, the context, all
 // temporary files and the finished image, so nothing that a build writes is outside its limit.
 
-import { mkdir, readdir, rename, rm, rmdir, stat, statfs, utimes } from 'node:fs/promises';
+import { mkdir, readdir, readFile, rename, rm, rmdir, stat, statfs, utimes } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { AppError, dayMs, mustRunProgram, runProgram } from '#base';
+import { AppError, dayMs, type MountPoint, mustRunProgram, parseMountInfo, runProgram } from '#base';
 
 /** Minimum number of bytes that a new build disk leaves free on the node. Otherwise, the build waits. */
 const buildDiskReserveLimit = 1024 * 1024 * 1024;
@@ -23,6 +23,7 @@ export interface BuildDisk {
 }
 
 async function mount({ file, mountPoint }: BuildDisk): Promise<void> {
+  await mkdir(mountPoint, { recursive: true, mode: 0o711 });
   await mustRunProgram('mount', ['-t', 'ext4', '-o', 'loop,nodev,noatime,noinit_itable', inUse(file), mountPoint]);
 }
 
@@ -45,9 +46,8 @@ async function mountCache(disk: BuildDisk, bytes: number): Promise<boolean> {
 export async function mountDisk(disk: BuildDisk, { bytes, isEmptied }: { bytes: number; isEmptied: boolean }): Promise<boolean> {
   const { file, mountPoint } = disk;
   await mkdir(dirname(file), { recursive: true, mode: 0o700 });
-  await mkdir(mountPoint, { recursive: true, mode: 0o711 });
   if (!isEmptied && (await mountCache(disk, bytes))) return true;
-  await runProgram('umount', ['--lazy', mountPoint]);
+  await unmountDisk(mountPoint);
   for (const each of [file, inUse(file)]) await rm(each, { force: true });
   const { bavail, bsize } = await statfs(dirname(file));
   if (bavail * bsize < bytes + buildDiskReserveLimit)
@@ -59,12 +59,21 @@ export async function mountDisk(disk: BuildDisk, { bytes, isEmptied }: { bytes: 
   return false;
 }
 
+/** Returns all paths at which the disk at `mountPoint` is mounted, last first, or none if no disk is mounted there. Pure. */
+export function pathsOfDisk(mounts: readonly MountPoint[], mountPoint: string): string[] {
+  const device = mounts.findLast((each) => each.mountPoint === mountPoint)?.source ?? '';
+  if (!/^\/dev\/loop\d+$/.test(device)) return [];
+  return mounts.flatMap((each) => (each.source === device ? [each.mountPoint] : [])).reverse();
+}
+
 /** Unmounts a disk from everywhere. Returns whether it was mounted, and has been written out. */
 export async function unmountDisk(mountPoint: string): Promise<boolean> {
-  const synced = await runProgram('sync', ['--file-system', mountPoint]);
-  const unmounted = await runProgram('umount', ['--all-targets', '--lazy', mountPoint]);
+  const paths = pathsOfDisk(parseMountInfo(await readFile('/proc/self/mountinfo', 'utf8')), mountPoint);
+  const results = [];
+  if (paths.length > 0) results.push(await runProgram('sync', ['--file-system', mountPoint]));
+  for (const path of paths) results.push(await runProgram('umount', ['--lazy', path]));
   await rmdir(mountPoint).catch(() => {});
-  return synced.exitCode === 0 && unmounted.exitCode === 0;
+  return paths.length > 0 && results.every(({ exitCode }) => exitCode === 0);
 }
 
 /** Unmounts a disk, and keeps it for the next build unless it has failed. */

@@ -68,7 +68,7 @@ export class BuildMachine {
     this.file('data/serai.hcl.d/build.hcl', `plugin "build" {\nconfig {\n${block}\n}\n}\n`);
     await this.ok('down');
     await this.ok('up');
-    await eventually('the driver', waitTimeoutMs, async () => assert.match(await this.ok('node status -self -verbose'), /^driver\.build += 1/m));
+    await eventually('the driver', waitTimeoutMs, async () => /^driver\.build += 1/m.exec(await this.ok('node status -self -verbose')) ?? undefined);
   }
 
   file(name: string, content: string): string {
@@ -117,6 +117,6 @@ export class BuildMachine {
 
   /** Waits until no build has a disk mounted. */
   async untilIdle(): Promise<void> {
-    await eventually('the end of all builds', waitTimeoutMs, async () => assert.doesNotMatch(readFileSync('/proc/mounts', 'utf8'), /serai-builds\/.* ext4/));
+    await eventually('the end of all builds', waitTimeoutMs, () => !/serai-builds\/.* ext4/.test(readFileSync('/proc/mounts', 'utf8')) || undefined);
   }
 }

@@ -24,7 +24,6 @@ export const buildEnv = {
   HOME: '/tmp',
   BUILDAH_ISOLATION: 'chroot',
   _CONTAINERS_USERNS_CONFIGURED: 'done',
-  _CONTAINERS_ROOTLESS_UID: '1',
   XDG_RUNTIME_DIR: '/run',
   CONTAINERS_STORAGE_CONF: '/etc/containers/storage.conf',
 };
@@ -51,7 +50,7 @@ function configuration(insecureRegistries: readonly string[]): Record<string, st
     'containers/policy.json': '{"default":[{"type":"insecureAcceptAnything"}]}',
     'containers/registries.conf': `unqualified-search-registries = ["docker.io"]\n${insecure.join('')}`,
     'containers/storage.conf':
-      '[storage]\ndriver = "overlay"\ngraphroot = "/cache/storage"\nrootless_storage_path = "/cache/storage"\nrunroot = "/run/storage"\n',
+      '[storage]\ndriver = "overlay"\ngraphroot = "/cache/storage"\nrunroot = "/run/storage"\n',
   };
 }
 

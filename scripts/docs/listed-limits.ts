@@ -46,6 +46,11 @@ export const listedLimits: Readonly<Record<string, readonly string[]>> = {
     'maxGitSources',
     'maxGitSourceBytes',
     'gitSourceTimeoutMs',
+    'gitReleaseTimeoutMs',
+    'maxOfflineHeapMb',
+    'maxConcurrentGitBuilds',
+    'maxGitCommits',
+    'maxGitLogLength',
   ],
   'Pushed images and files': [
     'maxImageLayerBytes',

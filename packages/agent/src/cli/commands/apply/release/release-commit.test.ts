@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import assert from 'node:assert/strict';
+import { mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { GitCompose, make } from '@serai/api';
+import { convertCompose, missingVariables } from '#compose';
+import { readCheckout } from './read-checkout.ts';
+import { ReleaseLog } from './release-log.ts';
+
+/** Reads a repository with these files. Its `link` leads to a directory outside it, with the file `x`. */
+function read(t: TestContext, files: Record<string, string>, compose: Partial<GitCompose> = {}) {
+  const outside = realpathSync(mkdtempSync(join(tmpdir(), 'serai-checkout-')));
+  t.after(() => rmSync(outside, { recursive: true }));
+  const root = join(outside, 'content');
+  mkdirSync(root);
+  writeFileSync(join(outside, 'x'), 'A=1');
+  symlinkSync(outside, join(root, 'link'));
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(root, name), text);
+  const names = { source: 'git', namespace: 'dev', token: '', commit: '', repository: 'shop', path: '' };
+  const request = { ...names, compose: make(GitCompose, compose), values: {}, losses: [], accepted: [] };
+  return readCheckout(root, request, {});
+}
+const service = (keys: string): string => `services:\n  web: { image: web, ${keys} }`;
+
+test('a checkout is named after its repository, and reads only the env files that its source names', async (t) => {
+  const files = {
+    'compose.yaml': service(`environment: { A: "\${A:?}", B: "\${B:?}", C: "$C", D: "\${D:-1}" }`),
+    '.env': 'A=1',
+  };
+  const source = await read(t, files);
+  assert.deepEqual([source.names?.job, missingVariables(source)], ['shop', ['A', 'B', 'C']]);
+  const named = await read(t, files, { EnvFiles: ['.env'], ProjectName: 'other' });
+  assert.deepEqual([named.names?.job, missingVariables(named)], ['other', ['B', 'C']]);
+});
+
+test('no key, link or setting reads a file outside the repository', async (t) => {
+  const pushed = { images: new Map(), files: new Map() };
+  const convert = async (text: string, compose = {}) =>
+    convertCompose({ ...(await read(t, { 'compose.yaml': text }, compose)), pushed });
+  await convert(service('volumes: ["./compose.yaml:/x:ro"]'));
+  for (const text of [
+    service('env_file: ../x'),
+    service('env_file: link/x'),
+    service('label_file: link/x'),
+    service('volumes: ["./link:/x:ro"]'),
+    service('volumes: ["../x:/x:ro"]'),
+    service('extends: { file: link/x, service: x }'),
+    'include: [../x]',
+    `${service('secrets: [s]')}\nsecrets: { s: { file: link/x } }`,
+    `${service('configs: [s]')}\nconfigs: { s: { file: ../x } }`,
+  ])
+    await assert.rejects(convert(text), /is outside the repository/, text);
+  for (const compose of [{ Files: ['link/x'] }, { EnvFiles: ['../x'] }])
+    await assert.rejects(convert(service('init: true'), compose), /is outside the repository/);
+});
+
+test('a log has no value, also if that is split, encoded or colored', () => {
+  let text = '';
+  const log = new ReleaseLog((more) => {
+    text += more;
+  });
+  log.conceal(['correct horse', 'first-line\nsecond-line']);
+  for (const piece of ['a corr', 'ect\x1b[0m horse\n', `${btoa('correct horse')} correct%20horse\n`, 'second-line'])
+    log.write(piece);
+  log.flush();
+  assert.equal(text, 'a [redacted]\n[redacted]== [redacted]\n[redacted]\n');
+});

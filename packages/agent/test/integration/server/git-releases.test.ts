@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: MPL-2.0
+// The leader's handling of a Compose source's commits. The test plays the process that builds and submits them.
+
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { type TestContext, test } from 'node:test';
+import {
+  ACL_Bootstrap,
+  GitCompose,
+  GitSource_Get,
+  GitSource_Put,
+  GitSource_Sync,
+  GitSourceSpec,
+  make,
+  Project_Env,
+  Project_Release,
+  Project_Rollback,
+} from '@serai/api';
+import type { GitReleaseRefusal, GitReleaseRequest } from '#model';
+import type { ComposeCheckout } from '#server';
+import { TestCluster } from '#testing';
+
+async function start(t: TestContext) {
+  const head: { commit: string; outcome: 'submit' | 'hang' | GitReleaseRefusal } = { commit: '', outcome: 'submit' };
+  const requests: GitReleaseRequest[] = [];
+  const stopped: string[] = [];
+  const release: ComposeCheckout['release'] = async (request, { signal, onReport }) => {
+    const { outcome } = head;
+    const { commit: Commit, losses, accepted } = request;
+    requests.push(request);
+    await onReport({ kind: 'project', id: 'shop' });
+    if (outcome === 'hang') return void stopped.push(await once(signal, 'abort').then(() => Commit));
+    if (outcome !== 'submit') return await onReport({ kind: 'refused', refusal: outcome });
+    if (losses.some((each) => !accepted.includes(each)))
+      return await onReport({ kind: 'refused', refusal: { State: 'blocked', Reason: 'losses', Losses: losses } });
+    const Tasks = [{ Name: 'web', Driver: 'raw_exec', Config: { command: '/bin/true' }, Env: { Commit } }];
+    const TaskGroups = [{ Name: 'web', Count: 1, Update: { AutoRevert: true }, Tasks }];
+    const Job = { ID: 'shop', Name: 'shop', Meta: { compose_project: 'shop' }, TaskGroups };
+    await cluster.call(Project_Release, { Job, Options: { Commit }, AuthToken: request.token } as never);
+  };
+  const cluster = await TestCluster.start(t, {
+    options: { acl: { ...noAcls, enabled: true } },
+    dependencies: {
+      readGitSource: async ({ knownCommit }) => ({
+        commit: head.commit,
+        ...(knownCommit !== head.commit && { checkout: { subject: '', release, remove: async () => {} } }),
+      }),
+    },
+  });
+  (await cluster.addNode()).outcome = () => ({ status: 'running', healthy: true });
+  const AuthToken = (await cluster.call(ACL_Bootstrap, {})).Tokens?.[0]?.SecretID ?? '';
+  const named = { Name: 'shop', AuthToken };
+  const settle = async () => {
+    await cluster.advance(15_000, 500);
+    const { Source } = await cluster.call(GitSource_Get, named);
+    return (Source?.Commits ?? []).map(({ Commit, State }) => `${Commit[0]} ${State}`);
+  };
+  const put = async (more: Partial<GitSourceSpec> = {}) => {
+    const ModifyIndex = cluster.state.get('gitSources', 'shop')?.ModifyIndex ?? 0;
+    const spec = { URL: 'https://git.invalid/shop', Management: true, Interval: 5e9, ModifyIndex };
+    await cluster.call(GitSource_Put, { ...named, Source: make(GitSourceSpec, { ...spec, ...more }) });
+    return await settle();
+  };
+  const push = (digit: string, outcome: typeof head.outcome = 'submit') => {
+    Object.assign(head, { commit: digit.repeat(40), outcome });
+    return cluster.state.get('gitSources', 'shop') ? settle() : put({ Compose: make(GitCompose, { BuildNode: 'n' }) });
+  };
+  return { cluster, named, head, requests, stopped, settle, put, push };
+}
+
+test('a failed commit waits for values or a person, and an outage does not fail it', async (t) => {
+  const { cluster, named, head, requests, settle, put, push } = await start(t);
+  assert.deepEqual(await push('a', { State: 'failed', Reason: 'broken' }), ['a failed']);
+  // The previous release's CLI sends no Compose settings.
+  assert.deepEqual(await put({ Interval: 6e9 }), ['a failed']);
+  assert.equal(requests.length, 1);
+  head.outcome = { State: 'queued', Reason: 'the node is down' };
+  await cluster.call(Project_Env, { AuthToken: named.AuthToken, JobID: 'shop', Items: { KEY: 'value' } });
+  assert.deepEqual(await settle(), ['a queued', 'a failed']);
+  assert.deepEqual([requests[1]?.values, requests[1]?.compose.BuildNode], [{ KEY: 'value' }, 'n']);
+  head.outcome = 'submit';
+  await settle();
+  assert.deepEqual(await settle(), ['a released', 'a failed']);
+});
+
+test('a newer commit or a pause stops a build, and another interval does not', async (t) => {
+  const { stopped, put, push } = await start(t);
+  await push('a', 'hang');
+  assert.deepEqual([await put({ Interval: 6e9 }), stopped], [['a building'], []]);
+  assert.deepEqual(await push('b', 'hang'), ['b building', 'a superseded']);
+  assert.deepEqual(await put({ Paused: true }), ['b queued', 'a superseded']);
+  assert.equal(stopped.length, 2);
+});
+
+test('a rollback stays until someone accepts exactly the commit that replaces it', async (t) => {
+  const { cluster, named, settle, push } = await start(t);
+  await push('a');
+  await settle();
+  await push('b');
+  assert.deepEqual(await settle(), ['b released', 'a released']);
+  await cluster.call(Project_Rollback, { AuthToken: named.AuthToken, JobID: 'shop' });
+  await settle();
+  const { Source } = await cluster.call(GitSource_Sync, { ...named, Retry: true });
+  assert.match(Source.Held?.[0] ?? '', /release 3, a rollback/);
+  assert.equal((await push('c'))[0], 'c blocked');
+  await assert.rejects(cluster.call(GitSource_Sync, { ...named, Accept: 'bbbbbbb' }), /not the newest/);
+  await cluster.call(GitSource_Sync, { ...named, Accept: 'ccccccc' });
+  await settle();
+  assert.equal((await settle())[0], 'c released');
+  assert.deepEqual((await cluster.call(GitSource_Get, named)).Source?.Held, []);
+});

@@ -45,7 +45,12 @@ const dockerfile = (script = 'echo key is $KEY'): string =>
 
 const shop = new GitShop(machine, 'dev');
 const push = (version: string, files = {}): string =>
-  shop.push(version, { Dockerfile: dockerfile(), 'app/migrate': 'true', 'app/index.html': version, ...files });
+  shop.push(version, {
+    Dockerfile: dockerfile(),
+    'app/migrate': 'true',
+    'app/index.html': version,
+    ...files,
+  });
 const sync = async (): Promise<number | null> => (await machine.serai('git sync dev')).code;
 const restart = async (): Promise<void> => {
   await machine.ok('down');
@@ -55,7 +60,10 @@ const responses = new Set<string>();
 
 test('the first commit is built on a node, and its log has no value', async () => {
   mkdirSync(join(machine.directory, 'data/serai.hcl.d'), { recursive: true });
-  machine.file('data/serai.hcl.d/build.hcl', 'plugin "build" {\nconfig {\nenabled = true\ndisk_mb = 128\nmemory_mb = 256\n}\n}\n');
+  machine.file(
+    'data/serai.hcl.d/build.hcl',
+    'plugin "build" {\nconfig {\nenabled = true\ndisk_mb = 128\nmemory_mb = 256\n}\n}\n',
+  );
   await restart();
   await machine.until('node status -self -verbose', /^driver\.build += 1/m);
   await machine.ok('namespace apply dev');
@@ -108,7 +116,10 @@ test('a commit waits for its build node', async () => {
 });
 
 test('a new leader finishes a build or a release, once', async () => {
-  for (const [version, state] of [['v9', 'building'], ['v10', 'releasing']] as const) {
+  for (const [version, state] of [
+    ['v9', 'building'],
+    ['v10', 'releasing'],
+  ] as const) {
     const before = (await shop.source()).Commits?.[0]?.Release ?? 0;
     const commit = push(version, state === 'building' ? { Dockerfile: dockerfile('/busybox sleep 4') } : {});
     await shop.until(commit, state);
@@ -124,5 +135,8 @@ test('deleting the source stops its build, and no request has failed', async () 
   await machine.until('job status -namespace=dev', /serai-build-dev .*running/);
   await machine.ok('git delete dev');
   assert.doesNotMatch(await machine.ok('job status -namespace=dev'), /serai-build-dev/);
-  assert.deepEqual([...responses].filter((each) => each !== 'v5'), ['v1', 'v6', 'v7', 'v8', 'v9', 'v10']);
+  assert.deepEqual(
+    [...responses].filter((each) => each !== 'v5'),
+    ['v1', 'v6', 'v7', 'v8', 'v9', 'v10'],
+  );
 });

@@ -148,8 +148,8 @@ export function composeNameIn(files: readonly ComposeText[], values: Interpolati
   return interpolate(names.at(-1) ?? '', { values, onMissing: () => {} });
 }
 
-const invalid = ({ filename }: { readonly filename: string }, text: string): AppError =>
-  new AppError('invalid', `${filename}: ${text}`);
+const invalid = ({ filename }: { readonly filename: string }, text: string, cause?: unknown): AppError =>
+  new AppError('invalid', `${filename}: ${text}`, { cause });
 
 /** Loads files that share a directory, and merges each into the previous ones. */
 function loadProject(files: readonly ComposeText[], shared: Loading): YamlMapping {
@@ -319,6 +319,7 @@ function copied(
     throw invalid(
       loading,
       cause instanceof RangeError ? 'an alias refers to itself' : AppError.from(cause).message,
+      cause,
     );
   }
 }

@@ -17,11 +17,14 @@ import {
   Project_Rollback,
 } from '@serai/api';
 import type { GitReleaseRefusal, GitReleaseRequest } from '#model';
-import type { ComposeCheckout } from '#server';
-import { TestCluster } from '#testing';
+import { type ComposeCheckout, noAcls } from '#server';
+import { mockProjectJob, TestCluster } from '#testing';
 
 async function start(t: TestContext) {
-  const head: { commit: string; outcome: 'submit' | 'hang' | GitReleaseRefusal } = { commit: '', outcome: 'submit' };
+  const head: { commit: string; outcome: 'submit' | 'hang' | GitReleaseRefusal } = {
+    commit: '',
+    outcome: 'submit',
+  };
   const requests: GitReleaseRequest[] = [];
   const stopped: string[] = [];
   const release: ComposeCheckout['release'] = async (request, { signal, onReport }) => {
@@ -32,11 +35,12 @@ async function start(t: TestContext) {
     if (outcome === 'hang') return void stopped.push(await once(signal, 'abort').then(() => Commit));
     if (outcome !== 'submit') return await onReport({ kind: 'refused', refusal: outcome });
     if (losses.some((each) => !accepted.includes(each)))
-      return await onReport({ kind: 'refused', refusal: { State: 'blocked', Reason: 'losses', Losses: losses } });
-    const Tasks = [{ Name: 'web', Driver: 'raw_exec', Config: { command: '/bin/true' }, Env: { Commit } }];
-    const TaskGroups = [{ Name: 'web', Count: 1, Update: { AutoRevert: true }, Tasks }];
-    const Job = { ID: 'shop', Name: 'shop', Meta: { compose_project: 'shop' }, TaskGroups };
-    await cluster.call(Project_Release, { Job, Options: { Commit }, AuthToken: request.token } as never);
+      return await onReport({
+        kind: 'refused',
+        refusal: { State: 'blocked', Reason: 'losses', Losses: losses },
+      });
+    const submitted = { Job: mockProjectJob(Commit), Items: { web__KEY: 'a' }, Options: { Commit } };
+    await cluster.call(Project_Release, { ...submitted, AuthToken: request.token });
   };
   const cluster = await TestCluster.start(t, {
     options: { acl: { ...noAcls, enabled: true } },
@@ -63,7 +67,9 @@ async function start(t: TestContext) {
   };
   const push = (digit: string, outcome: typeof head.outcome = 'submit') => {
     Object.assign(head, { commit: digit.repeat(40), outcome });
-    return cluster.state.get('gitSources', 'shop') ? settle() : put({ Compose: make(GitCompose, { BuildNode: 'n' }) });
+    return cluster.state.get('gitSources', 'shop')
+      ? settle()
+      : put({ Compose: make(GitCompose, { BuildNode: 'n' }) });
   };
   return { cluster, named, head, requests, stopped, settle, put, push };
 }

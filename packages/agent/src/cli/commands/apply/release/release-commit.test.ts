@@ -63,7 +63,12 @@ test('a log has no value, also if that is split, encoded or colored', () => {
     text += more;
   });
   log.conceal(['correct horse', 'first-line\nsecond-line']);
-  for (const piece of ['a corr', 'ect\x1b[0m horse\n', `${btoa('correct horse')} correct%20horse\n`, 'second-line'])
+  for (const piece of [
+    'a corr',
+    'ect\x1b[0m horse\n',
+    `${btoa('correct horse')} correct%20horse\n`,
+    'second-line',
+  ])
     log.write(piece);
   log.flush();
   assert.equal(text, 'a [redacted]\n[redacted]== [redacted]\n[redacted]\n');

@@ -18,7 +18,7 @@ import {
 } from '@serai/api';
 import type { GitReleaseRefusal, GitReleaseRequest } from '#model';
 import { type ComposeCheckout, noAcls } from '#server';
-import { mockProjectJob, TestCluster } from '#testing';
+import { mockProjectJob, TestCluster, TestProject } from '#testing';
 
 async function start(t: TestContext) {
   const head: { commit: string; outcome: 'submit' | 'hang' | GitReleaseRefusal } = {
@@ -51,7 +51,7 @@ async function start(t: TestContext) {
       }),
     },
   });
-  (await cluster.addNode()).outcome = () => ({ status: 'running', healthy: true });
+  await new TestProject(cluster).addNode();
   const AuthToken = (await cluster.call(ACL_Bootstrap, {})).Tokens?.[0]?.SecretID ?? '';
   const named = { Name: 'shop', AuthToken };
   const settle = async () => {

@@ -14,6 +14,9 @@ const maxDockerfileBytes = 1024 * 1024;
 /** The keys of `build` that a node honors, besides `context`, `dockerfile`, `args` and `target`. */
 const honoredKeys = ['dockerfile_inline', 'labels', 'no_cache', 'pull', 'extra_hosts'];
 
+/** A step's mount is a bind mount unless it has another type. */
+const bindMount = /^(?!\s*#).*--mount=(?!\S*\btype=(cache|tmpfs)\b)/m;
+
 /** Returns the flags of `buildah build` for a service. @throws AppError `invalid` for a key that a node can't honor */
 export function builderFlags({ name, context, args, target, platform, definition }: ComposeBuild): string[] {
   const keys = definition?.flags ?? {};
@@ -65,6 +68,8 @@ export async function listBuildInputs(build: ComposeBuild, root: string): Promis
   const path = resolve(source, build.dockerfile ?? 'Dockerfile');
   const dockerfile = build.definition?.inlineDockerfile ?? (await readWithin(root, path));
   if (dockerfile === undefined) throw new AppError('invalid', `${build.name}: ${path} does not exist`);
+  // buildah would reuse such a step although the mounted files have changed.
+  if (bindMount.test(dockerfile)) flags.push('--no-cache');
   const rules = new DockerIgnore(
     (await readWithin(root, `${path}.dockerignore`)) ?? (await readWithin(root, `${source}/.dockerignore`)) ?? '',
   );

@@ -58,7 +58,7 @@ export function buildJob({ id, namespace, node, inputs, emptiesCache }: BuildJob
 
 /** What buildah prints for a mistake in the project or a registry's error, which an empty cache would not fix. */
 const ownMistake =
-  /while running runtime: exit status|checking on sources under|Unknown instruction|no FROM statement|The target .* was not found|pinging container registry|reading manifest/i;
+  /building at STEP .*: exit status|checking on sources under|Unknown instruction|no FROM statement|The target .* was not found|pinging container registry|reading manifest/i;
 const fullDisk = /no space left on device|enough free space|ENOSPC/i;
 
 /** Explains why a build's allocation has ended without an image. `log` is the end of its output. */

@@ -22,6 +22,8 @@ const hostPaths = ['/bin', '/lib', '/lib64', '/sbin', '/usr', '/etc/ssl/certs', 
 export const buildEnv = {
   PATH: '/usr/local/bin:/usr/bin:/bin:/usr/sbin:/sbin',
   HOME: '/tmp',
+  // The directories of `RUN --mount=type=cache` are below it.
+  TMPDIR: '/cache/tmp',
   BUILDAH_ISOLATION: 'chroot',
   _CONTAINERS_USERNS_CONFIGURED: 'done',
   XDG_RUNTIME_DIR: '/run',
@@ -30,14 +32,16 @@ export const buildEnv = {
 
 /**
  * Returns the script of a build. An OCI layout gets only the layers that it lacks, but drops Docker's additions to the
- * configuration, such as `HEALTHCHECK`. The script then waits, so that the image can be read.
+ * configuration, such as `HEALTHCHECK`. Only `commit` writes it uncompressed. The script then waits, so that the image can be read.
  */
 export const buildScript = ({ hasOldCache, timeoutMs }: { hasOldCache: boolean; timeoutMs: number }): string => `
 cd /input && {
+  rm -f /image/index.json && mkdir -p $TMPDIR &&
+  find $TMPDIR -mindepth 1 -maxdepth 1 ! -name 'buildah-cache*' -exec rm -rf {} + &&
   xargs -0 -a ${buildInputs.flags} sh -c 'exec buildah build --layers --force-rm --format=docker --identity-label=false \\
     --cap-drop=all --cap-add=chown,dac_override,fowner,fsetid,kill,setfcap,setgid,setpcap,setuid,net_bind_service \\
     --iidfile=/tmp/id --file=/input/${buildInputs.dockerfile} --ignorefile=/input/${buildInputs.ignore} "$@" ${buildInputs.context}' sh &&
-  buildah push --quiet --disable-compression "$(cat /tmp/id)" oci:/image:last &&
+  buildah commit --quiet --rm --disable-compression "$(buildah from --pull-never "$(cat /tmp/id)")" oci:/image:last >/dev/null &&
   buildah inspect --type=image --format='{{.Config}}' "$(cat /tmp/id)" >/image/config.json
 } >&2 || exit ${hasOldCache ? failedOnOldCacheCode : 1}
 echo built

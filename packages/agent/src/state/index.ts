@@ -51,6 +51,7 @@ export * from './operations/deployment-row.ts';
 export * from './operations/evaluation.ts';
 export * from './operations/exposure.ts';
 export * from './operations/git-commits.ts';
+export * from './operations/git-view.ts';
 export * from './operations/gossip-rotation.ts';
 export * from './operations/image.ts';
 export * from './operations/incoming.ts';

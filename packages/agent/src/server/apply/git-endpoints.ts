@@ -16,23 +16,13 @@ import {
 } from '@serai/api';
 import { AppError, must } from '#base';
 import { equalObjects } from '#model';
-import {
-  aclPolicy,
-  aclToken,
-  deleteGitSource,
-  type GitSourceRow,
-  gitOverride,
-  type StateReader,
-  type Tx,
-  withGitRetry,
-} from '#state';
+import { aclPolicy, aclToken, deleteGitSource, type GitSourceRow, gitOverride, type StateReader, type Tx, withGitRetry, gitSourceView } from '#state';
 import type { AccessGuard } from '../authz/guard.ts';
 import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
 import { queryMetaAt } from '../core/query.ts';
 import { openGitSecrets, sealGitSecrets } from '../keyring/git-secrets.ts';
 import type { ApplyContext } from './context.ts';
 import { checkGitSourceSpec } from './git-settings.ts';
-import { gitSourceView } from './git-view.ts';
 import { rejectInvalidObject } from './kind.ts';
 
 /** Maximum number of Git sources in a region. */

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import type { GitCommit } from '@serai/api';
-import type { GitSourceRow, StateReader } from '#state';
-import { acceptCommand, gitSourceView, troubledCommit, unblockCommand } from '../../apply/git-view.ts';
+import { type GitSourceRow, type StateReader, acceptCommand, gitSourceView, troubledCommit, unblockCommand } from '#state';
 import type { Issue } from './issue.ts';
 import { ofKind } from './kinds.ts';
 

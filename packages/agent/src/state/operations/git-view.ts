@@ -2,7 +2,9 @@
 // A Git source as the API and `attention` show it. Pure.
 
 import type { GitCommit, GitSource } from '@serai/api';
-import { type GitSourceRow, gitOverride, type StateReader } from '#state';
+import type { StateReader } from '../reader.ts';
+import type { GitSourceRow } from '../tables/apply-rows.ts';
+import { gitOverride } from './git-commits.ts';
 
 /** Returns the commit whose problem a source has. An earlier failure counts until a later commit has a result. */
 export function troubledCommit({ Commits }: GitSourceRow): GitCommit | undefined {

@@ -22,7 +22,7 @@ const nodeTarget = 'node22.18';
 const workerEntries = [
   'jobspec/parse-worker.ts',
   'artifact/fetch/artifact-fetcher.ts',
-  'cli/commands/apply/release/release-worker.ts',
+  'cli/git-release/release-worker.ts',
   'agent/build/template-evaluator.ts',
   'agent/consul/dns-worker.ts',
   'ingress/proxy/ingress-worker.ts',

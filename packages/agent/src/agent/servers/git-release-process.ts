@@ -31,7 +31,7 @@ export const checkoutReleaser =
   async (request, { signal, onReport }) => {
     await using _socket = await listenIn(directory, serveApi);
     signal.throwIfAborted();
-    const session = await downloader.openOffline('cli/commands/apply/release/release-worker', directory);
+    const session = await downloader.openOffline('cli/git-release/release-worker', directory);
     let killing: Timer | undefined;
     const cancel = (): void => {
       session.stdin.end();

@@ -24,7 +24,7 @@ import { must, systemClock } from '#base';
 import type { GitReleaseReport } from '#model';
 import { type ComposeCheckout, noAcls } from '#server';
 import { FakeRpc, healthyOutcome, mockNode, seraiAttributes, TestCluster, testHttp } from '#testing';
-import { releaseCommit } from '../../../src/cli/commands/apply/release/release-commit.ts';
+import { releaseCommit } from '../../../src/cli/git-release/release-commit.ts';
 import { NodeTransport } from '../../../src/cli/connection/node-transport.ts';
 
 const guide = readFileSync(new URL('../../../../../docs/guides/apply.md', import.meta.url), 'utf8');

@@ -19,7 +19,7 @@ import {
   withClusterValues,
 } from '#compose';
 import type { GitReleaseRefusal, GitReleaseReport, GitReleaseRequest } from '#model';
-import { unplacedLines } from '../../compose/unplaced.ts';
+import { unplacedLines } from '../commands/compose/unplaced.ts';
 import { readCheckout } from './read-checkout.ts';
 import { ReleaseLog } from './release-log.ts';
 

@@ -7,8 +7,8 @@ import { createInterface } from 'node:readline';
 import { ApiClient } from '@serai/api';
 import { systemClock as clock } from '#base';
 import { type GitReleaseReport, type GitReleaseRequest, gitReleaseSocketName } from '#model';
-import { NodeTransport } from '../../../connection/node-transport.ts';
-import { withRateLimitRetries } from '../../../connection/rate-limit-retry.ts';
+import { NodeTransport } from '../connection/node-transport.ts';
+import { withRateLimitRetries } from '../connection/rate-limit-retry.ts';
 import { releaseCommit } from './release-commit.ts';
 
 const report = (line: GitReleaseReport): void => {

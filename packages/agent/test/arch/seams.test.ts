@@ -122,7 +122,7 @@ export const moonFingerprinter: Fingerprinter = {
     line: 'moonFingerprinter',
   });
   assert.deepEqual(copy.run(startOfTask), {
-    drivers: ['docker', 'exec', 'java', 'mock_driver', 'podman', 'qemu', 'raw_exec', 'echo'],
+    drivers: ['build', 'docker', 'exec', 'java', 'mock_driver', 'podman', 'qemu', 'raw_exec', 'echo'],
     greeting: 'hello web',
     config: 'hello web, the moon is full',
   });

@@ -2,36 +2,61 @@
 // Builds images on a node of `serai up` for two tenants, with a real buildah. Runs inside the test sandbox.
 
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync, statSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
+import { hostname } from 'node:os';
 import { join } from 'node:path';
-import { after, before, test } from 'node:test';
+import { after, test } from 'node:test';
 import { routes } from '@serai/api';
-import { BuildMachine, baseImage, machineAddress, type Tenant } from './stage/build-machine.ts';
+import { skipUnlessNightly } from '#testing';
+import { BuildMachine, baseImage, machineAddress } from './stage/build-machine.ts';
+import { serveGit } from './stage/git-server.ts';
+import { GitShop, gitLogin } from './stage/git-shop.ts';
 import { eventually, waitTimeoutMs } from './stage/program.ts';
 
-const nightly = { skip: process.env['SERAI_TEST_FULL'] !== '1' };
+const nightly = { skip: skipUnlessNightly() };
 const limits = 'disk_mb = 128\nmemory_mb = 256';
-const machine = new BuildMachine();
-let shop: Tenant;
-let blog: Tenant;
+const machine = await BuildMachine.start();
+after(() => machine.host.stop());
+const shop = await machine.tenant('shop');
+const blog = await machine.tenant('blog');
 
 const diskOf = (namespace: string): string => {
-  const directory = join(machine.data, 'client/builds');
+  const directory = join(machine.home, 'data/client/builds');
   return join(directory, readdirSync(directory).find((name) => name.startsWith(`${namespace}.`)) ?? 'none');
 };
+const unavailable = { code: 'unavailable' };
 
-before(async () => {
-  await machine.start();
-  shop = await machine.tenant('shop');
-  blog = await machine.tenant('blog');
-});
-after(() => machine.ok('down'));
-
-test('a node builds nothing until its operator turns the driver on', async () => {
-  await assert.rejects(machine.build(shop, 'RUN true'), { code: 'unavailable', message: /plugin "build"/ });
+test('a node builds nothing until its operator turns the driver on, and reports no problem for that', async () => {
+  await assert.rejects(machine.build(shop, 'RUN true'), { ...unavailable, message: /plugin "build"/ });
+  assert.doesNotMatch((await machine.host.serai('attention')).stdout, /build/);
   await machine.configure(limits);
+});
+
+test('Docker runs the image of a typical Dockerfile', async () => {
+  const steps = `RUN mkdir /out && echo compiled >/out/program && touch /left-behind
+FROM ${baseImage}
+RUN mkdir -p /data /old/sub && touch /old/sub/a /gone /etc/passwd /etc/group && adduser -D -H -u 1234 app && chown app:app /data
+RUN rm -r /gone /old && mkdir /old && touch /old/new && chmod 4755 /old/new
+COPY --from=0 --chown=app:app /out /app
+ENV GREETING="hello there"
+WORKDIR /app
+USER app
+RUN id -un >/data/builder
+HEALTHCHECK --interval=7s CMD test -e program
+CMD echo $GREETING $(id -un) $(cat program /data/builder) $(stat -c %u:%g:%a program /data /old/new) $(ls /old /gone /left-behind 2>&-)`;
+  const { reference } = await machine.build(shop, steps);
+  const task = `task "t" {\ndriver = "docker"\nconfig { image = "${reference}" }\n}`;
+  const job = machine.file('run.hcl', `job "run" {\ntype = "batch"\n${task}\n}`);
+  await machine.ok(`job run -namespace=shop -detach ${job}`);
+  const output = await machine.host.until('alloc logs -namespace=shop -job run', /hello/);
+  assert.equal(output.trim(), 'hello there app compiled app 1234:1234:644 1234:1234:755 0:0:4755 /old: new');
+  const { daemon } = machine.host;
+  const images = daemon.docker('images', '--all', '--quiet').split('\n');
+  assert.match(daemon.docker('inspect', '--format={{json .Config}}', ...images), /"test -e program"\],"Interval":7000000000/);
+  await machine.ok('job stop -namespace=shop -purge -yes run');
 });
 
 test('a one-line change uses the cache and uploads one layer, and the context does not stay', async (t) => {
@@ -49,13 +74,28 @@ test('a one-line change uses the cache and uploads one layer, and the context do
   assert.notEqual(second.image.ID, first.image.ID);
   assert.ok(second.sentLayers <= 2 && second.sentBytes < 10_000, JSON.stringify(second));
   const images = await shop.client.value(routes.images.list, {});
-  assert.deepEqual(images?.flatMap(({ Names, UsedBy }) => [...(Names ?? []), ...(UsedBy ?? [])]), ['shop/web:latest']);
+  assert.deepEqual(images?.flatMap(({ Names }) => Names ?? []), ['shop/web:latest']);
+});
 
-  await machine.ok('image delete -namespace=shop -yes shop/web');
+test("a changed argument or mounted file is never answered from the cache", nightly, async () => {
+  const steps = 'ARG V\nENV VERSION=$V';
+  const one = await machine.build(shop, steps, { args: { V: '1' } });
+  assert.notEqual((await machine.build(shop, steps, { args: { V: '2' } })).image.ID, one.image.ID);
+  for (const text of ['one', 'two']) {
+    await machine.build(shop, 'RUN --mount=type=bind,source=f,target=/f cat /f', { files: { f: `is ${text}` } });
+    assert.match(machine.log, new RegExp(`^is ${text}`, 'm'));
+  }
+});
+
+test('layers that the servers have lost come from the cache', nightly, async () => {
+  const lossy = await machine.tenant('lossy');
+  const steps = 'RUN echo made >/made && cat /made';
+  const first = await machine.build(lossy, steps);
+  await machine.ok('image delete -namespace=lossy -yes shop/web');
   await machine.ok('system gc');
-  const third = await machine.build(shop, steps, { files: { ...files, 'index.html': 'two' }, args });
-  assert.equal(third.image.ID, second.image.ID);
-  assert.ok(third.sentBytes > 100_000, 'the layers that the servers have lost come from the cache');
+  const second = await machine.build(lossy, steps);
+  assert.doesNotMatch(machine.log, /^made/m);
+  assert.deepEqual([second.image.ID, second.sentLayers], [first.image.ID, 2]);
 });
 
 test("a build has no privileges, and sees no token, host files or other namespace's cache", async () => {
@@ -69,12 +109,14 @@ test("a build has no privileges, and sees no token, host files or other namespac
     'grep -q "^ *0 2147483648 " /proc/self/uid_map',
     '! mknod /disk b 7 0',
     '! mount -t tmpfs none /c',
+    '! chroot / true',
+    '! ls /proc/1/root/',
     `! ip address | grep ${machineAddress}/`,
     'touch /high && chown 1000680000 /high',
   ];
   await machine.build(blog, `RUN ${cached} ${checks.join(' && ')}`);
   await machine.build(shop, `RUN ${cached} test -e /c/of-shop`);
-  await assert.rejects(machine.build(blog, 'FROM serai.invalid/shop/web'), { code: 'invalid' });
+  await assert.rejects(machine.build(blog, 'FROM serai.invalid/shop/web'), { code: 'invalid', message: /serai\.invalid/ });
 });
 
 test("a build obeys its namespace's outbound rules", async () => {
@@ -98,7 +140,7 @@ test('a build fails at the limits on disk and memory, and a full cache is emptie
   await assert.rejects(machine.build(blog, 'RUN dd if=/dev/zero of=/dev/null bs=400M count=1'), { code: 'invalid', message: /memory_mb/ });
 });
 
-test('an aborted build stops, and a damaged disk is replaced', async () => {
+test('an aborted build stops, and a damaged disk is replaced', nightly, async () => {
   const stop = new AbortController();
   const onLog = (log: string): void => void (/^waiting/m.test(log) && stop.abort());
   await assert.rejects(machine.build(shop, 'RUN echo waiting; sleep 999', { signal: stop.signal, onLog }), { name: 'AbortError' });
@@ -106,6 +148,47 @@ test('an aborted build stops, and a damaged disk is replaced', async () => {
   await eventually('the disk', waitTimeoutMs, () => !diskOf('shop').endsWith('in-use') || undefined);
   writeFileSync(diskOf('shop'), Buffer.alloc(8192), { flag: 'r+' });
   await machine.build(shop, 'RUN true');
+});
+
+test('a build on a damaged cache is repeated on an empty one', nightly, async () => {
+  await machine.build(shop, 'RUN true');
+  await machine.untilIdle();
+  await eventually('the disk', waitTimeoutMs, () => !diskOf('shop').endsWith('in-use') || undefined);
+  execFileSync('debugfs', ['-w', '-R', 'zap_block -f /cache/storage/overlay-layers/layers.json 0', diskOf('shop')], { stdio: 'ignore' });
+  await machine.build(shop, 'RUN true');
+  assert.match(machine.log, /again with an empty cache/);
+});
+
+test("a Git source's build gets its Compose settings, and neither its password nor its token", nightly, async (t) => {
+  const server = await serveGit(machine.home, { host: '127.0.0.1', login: gitLogin });
+  t.after(() => server.close());
+  await machine.tenant('dev');
+  const repository = new GitShop(machine.host, 'dev');
+  const search = '! grep -rs -e repository-passwor[d] -e [N]OMAD_TOKEN /app /etc /run /proc/*/environ /proc/*/cmdline';
+  const dockerfile = `FROM ${baseImage} AS web\nCOPY . /app\nRUN test ! -e /app/.git && ${search} && grep -h extra /etc/hosts\nFROM scratch\nCOPY missing /`;
+  const build = { dockerfile_inline: dockerfile, target: 'web', labels: { made: 'here' }, no_cache: true, pull: true, extra_hosts: ['extra:192.0.2.1'] };
+  const web = { build, init: true, command: 'sleep 999', deploy: { update_config: { monitor: '1s' } } };
+  const commit = repository.push('one', { 'compose.yaml': JSON.stringify({ services: { web } }) });
+  await machine.ok((await repository.createCommand()).replace('create', `create -build-node=${hostname()}`));
+  await repository.until(commit, 'released');
+  assert.match(await machine.ok('git status -log=latest dev'), /^192\.0\.2\.1\s+extra/m);
+  assert.notEqual(machine.host.daemon.docker('ps', '--quiet', '--filter=label=made=here'), '');
+});
+
+test('a node that is unknown, drained or full is unavailable', nightly, async () => {
+  await assert.rejects(machine.build(shop, 'RUN true', { node: 'other' }), unavailable);
+  const waiting = Promise.withResolvers<void>();
+  const onLog = (log: string): void => void (/^waiting/m.test(log) && waiting.resolve());
+  const interrupted = assert.rejects(machine.build(shop, 'RUN echo waiting; sleep 999', { onLog }), unavailable);
+  await waiting.promise;
+  await machine.ok('node drain -self -enable -force -yes');
+  await interrupted;
+  await assert.rejects(machine.build(shop, 'RUN true'), unavailable);
+  await machine.ok('node drain -self -disable -yes');
+  await machine.ok('node eligibility -self -enable');
+  await machine.configure('disk_mb = 16000000');
+  await assert.rejects(machine.build(shop, 'RUN true'), { ...unavailable, message: /lacks space/ });
+  await machine.configure(limits);
 });
 
 test('a sparse file counts with its full size', nightly, async () => {

@@ -7,6 +7,7 @@ import { AppError } from '#base';
 import { DockerIgnore, listFiles, type PackedEntry } from '#images';
 import { buildInputs } from '#model';
 import type { ComposeBuild } from '../convert/service-context.ts';
+import { hasBindMount, withArgumentKeys } from './node-build-cache.ts';
 
 /** Maximum size in bytes of a Dockerfile or `.dockerignore` that is built on a node. A larger one fails the build. */
 const maxDockerfileBytes = 1024 * 1024;
@@ -14,11 +15,8 @@ const maxDockerfileBytes = 1024 * 1024;
 /** The keys of `build` that a node honors, besides `context`, `dockerfile`, `args` and `target`. */
 const honoredKeys = ['dockerfile_inline', 'labels', 'no_cache', 'pull', 'extra_hosts'];
 
-/** A step's mount is a bind mount unless it has another type. */
-const bindMount = /^(?!\s*#).*--mount=(?!\S*\btype=(cache|tmpfs)\b)/m;
-
 /** Returns the flags of `buildah build` for a service. @throws AppError `invalid` for a key that a node can't honor */
-export function builderFlags({ name, context, args, target, platform, definition }: ComposeBuild): string[] {
+function builderFlags({ name, context, args, target, platform, definition }: ComposeBuild): string[] {
   const keys = definition?.flags ?? {};
   const rejected = Object.keys(keys).filter((key) => !honoredKeys.includes(key));
   const what = isAbsolute(context) ? rejected.map((key) => `"build.${key}"`).join(', ') : 'a remote context';
@@ -68,8 +66,7 @@ export async function listBuildInputs(build: ComposeBuild, root: string): Promis
   const path = resolve(source, build.dockerfile ?? 'Dockerfile');
   const dockerfile = build.definition?.inlineDockerfile ?? (await readWithin(root, path));
   if (dockerfile === undefined) throw new AppError('invalid', `${build.name}: ${path} does not exist`);
-  // buildah would reuse such a step although the mounted files have changed.
-  if (bindMount.test(dockerfile)) flags.push('--no-cache');
+  if (hasBindMount(dockerfile)) flags.push('--no-cache');
   const rules = new DockerIgnore(
     (await readWithin(root, `${path}.dockerignore`)) ?? (await readWithin(root, `${source}/.dockerignore`)) ?? '',
   );
@@ -86,7 +83,7 @@ export async function listBuildInputs(build: ComposeBuild, root: string): Promis
   return [
     // A checkout's umask must not show in the image.
     ...kept.map((entry) => ({ ...entry, mode: entry.mode & 0o100 ? entry.mode | 0o755 : 0o644 })),
-    generated(buildInputs.dockerfile, dockerfile),
+    generated(buildInputs.dockerfile, withArgumentKeys(dockerfile, build.args)),
     // The context is filtered already, so the builder must not apply a file in it.
     generated(buildInputs.ignore, '#\n'),
     generated(buildInputs.flags, flags.map((flag) => `${flag}\0`).join('')),

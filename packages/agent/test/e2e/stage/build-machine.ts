@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 // A machine of `serai up` with the build driver, and a registry with a base image. Runs only inside the test sandbox.
 
-import assert from 'node:assert/strict';
 import { execFileSync, spawn } from 'node:child_process';
 import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
@@ -12,8 +11,8 @@ import { nodeTransport } from '../../../src/cli/connection/api.ts';
 import { apiSettings } from '../../../src/cli/connection/settings.ts';
 import type { ComposeBuild } from '../../../src/compose/convert/service-context.ts';
 import { buildOnNode } from '../../../src/compose/release/node-build.ts';
-import { boxHome } from '../../integration/docker/docker-box.ts';
-import { eventually, runProgram, waitTimeoutMs } from './program.ts';
+import { ComposeMachine } from './compose-machine.ts';
+import { eventually, waitTimeoutMs } from './program.ts';
 
 export const machineAddress = '10.77.0.1';
 const registry = `${machineAddress}:5000`;
@@ -33,21 +32,25 @@ interface BuildOptions extends Partial<ComposeBuild> {
 }
 
 export class BuildMachine {
-  readonly home = boxHome();
-  readonly data = join(this.home, 'data');
+  readonly host: ComposeMachine;
+  readonly home: string;
   /** The log of the last build. */
   log = '';
 
-  async start(): Promise<void> {
-    for (const path of ['/run/netns', '/var/lib/cni', '/run/serai-builds']) {
-      mkdirSync(path, { recursive: true });
-      execFileSync('mount', ['-t', 'tmpfs', 'serai-builds', path]);
-    }
-    const network = `link add eth0 type bridge\naddr add ${machineAddress}/24 dev eth0\nlink set eth0 up\nroute add default dev eth0\n`;
-    execFileSync('ip', ['-batch', '-'], { input: network });
+  private constructor(host: ComposeMachine) {
+    this.host = host;
+    this.home = host.directory;
+  }
+
+  /** Starts a node with default settings. */
+  static async start(): Promise<BuildMachine> {
+    mkdirSync('/run/serai-builds', { recursive: true });
+    execFileSync('mount', ['-t', 'tmpfs', 'serai-builds', '/run/serai-builds']);
+    const machine = new BuildMachine(await ComposeMachine.start({ isDefault: true }));
     const config = `version: 0.1\nstorage: { inmemory: {} }\nhttp: { addr: "${registry}" }`;
-    spawn('docker-registry', ['serve', this.file('registry.yml', config)], { stdio: 'ignore' }).unref();
-    await Promise.all([this.ok(`up -data-dir=${this.data}`), this.#pushBase()]);
+    spawn('docker-registry', ['serve', machine.file('registry.yml', config)], { stdio: 'ignore' }).unref();
+    await machine.#pushBase();
+    return machine;
   }
 
   async #pushBase(): Promise<void> {
@@ -68,7 +71,7 @@ export class BuildMachine {
     this.file('data/serai.hcl.d/build.hcl', `plugin "build" {\nconfig {\n${block}\n}\n}\n`);
     await this.ok('down');
     await this.ok('up');
-    await eventually('the driver', waitTimeoutMs, async () => /^driver\.build += 1/m.exec(await this.ok('node status -self -verbose')) ?? undefined);
+    await this.host.until('node status -self -verbose', /^driver\.build += 1/m);
   }
 
   file(name: string, content: string): string {
@@ -79,10 +82,8 @@ export class BuildMachine {
   }
 
   /** Runs a command as the operator. */
-  async ok(line: string): Promise<string> {
-    const { code, stdout, stderr } = await runProgram(line.split(' '), { cwd: this.home, env: { HOME: this.home } });
-    assert.equal(code, 0, `serai ${line}:\n${stdout}${stderr}`);
-    return stdout;
+  ok(line: string): Promise<string> {
+    return this.host.ok(line);
   }
 
   /** Creates a namespace that may reach the registry, and a token with only these capabilities in it. */
@@ -91,7 +92,7 @@ export class BuildMachine {
     await this.ok(`namespace apply ${this.file('namespace.hcl', `name = "${namespace}"\n${egress}\n${settings}`)}`);
     const policy = `namespace "${namespace}" { capabilities = ${JSON.stringify(capabilities)} }`;
     await this.ok(`acl policy apply ${namespace} ${this.file('policy.hcl', policy)}`);
-    const token: string = JSON.parse(await this.ok(`acl token create -policy=${namespace} -json`)).SecretID;
+    const token: string = JSON.parse((await this.host.serai(`acl token create -policy=${namespace} -json`)).stdout).SecretID;
     const { send } = nodeTransport(apiSettings({ has: () => false } as never, { HOME: this.home }));
     return { client: new ApiClient({ namespace, token }, { transport: send }), namespace };
   }

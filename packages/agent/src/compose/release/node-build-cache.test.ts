@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: MPL-2.0
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { hasBindMount, withArgumentKeys } from './node-build-cache.ts';
+
+test("an argument's key changes with its value and defaults, and not with other arguments", () => {
+  const keys = (global: string, local: string, args: Record<string, string>): string[] =>
+    withArgumentKeys(`ARG G=${global}\nFROM a\nARG G\narg L=${local}\n`, args).match(/SERAI_CACHE_\w+/g) ?? [];
+  const changed = (others: string[]): boolean[] => keys('1', '1', {}).map((key, at) => key !== others[at]);
+  assert.deepEqual(changed(keys('2', '1', {})), [true, false]);
+  assert.deepEqual(changed(keys('1', '2', {})), [false, true]);
+  assert.deepEqual(changed(keys('1', '1', { G: '' })), [true, false]);
+  assert.deepEqual(changed(keys('1', '1', { L: '2', other: '1' })), [false, true]);
+});
+
+test('lines that only look like ARG stay as they are', () => {
+  const text = 'FROM a\nRUN echo \\\n# why\n\n  arg one\nCOPY <<EOF /f\nARG two\nEOF\n# ARG three\n';
+  assert.equal(withArgumentKeys(text, {}), text);
+  assert.match(withArgumentKeys(`${text}ARG four`, {}), /three\nARG SERAI_CACHE_\w+=\nARG four$/);
+});
+
+test('a mount without a type is a bind mount', () => {
+  assert.ok(hasBindMount('RUN --mount=type=cache,target=/c \\\n --mount=target=/src make'));
+  assert.ok(!hasBindMount('# RUN --mount=type=bind\nRUN --mount=target=/c,type=cache make'));
+});

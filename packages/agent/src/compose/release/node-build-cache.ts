@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: MPL-2.0
+// Keeps buildah from reusing steps whose inputs have changed, where its cache does not notice that. Pure.
+
+import { createHash } from 'node:crypto';
+
+/** An instruction with its continuation lines, and the comments between them. */
+const instruction = /^[ \t]*([a-z]+)\b(?:.*[\\`][ \t]*\r?\n(?:[ \t]*(?:#.*)?\r?\n)*)*.*/gim;
+
+/** Whether a step has a bind mount, which is the default type. buildah reuses it although the mounted files differ. */
+export const hasBindMount = (dockerfile: string): boolean =>
+  /^(?![ \t]*#).*--mount=(?!\S*\btype=(cache|tmpfs)\b)/m.test(dockerfile);
+
+/**
+ * Puts an `ARG` before each one in a stage, whose name changes with that one's value. Except in `RUN`, buildah compares
+ * only the names of arguments, so `ENV X=$VERSION` would keep an old value.
+ */
+export function withArgumentKeys(dockerfile: string, args: Readonly<Record<string, string>>): string {
+  const namesIn = (text: string): string[] => text.match(/[\w.-]+/g)?.slice(1) ?? [];
+  let globals = '';
+  let isInStage = false;
+  let documentEnd = 0;
+  return dockerfile.replace(instruction, (text: string, keyword: string, offset: number) => {
+    if (offset < documentEnd) return text;
+    documentEnd = hereDocumentEnd(dockerfile, text, offset);
+    isInStage ||= keyword.toUpperCase() === 'FROM';
+    if (keyword.toUpperCase() !== 'ARG') return text;
+    if (!isInStage) {
+      globals += `${text}\n`;
+      return text;
+    }
+    const inputs = namesIn(text).some((name) => namesIn(globals).includes(name)) ? globals + text : text;
+    const values = namesIn(inputs).map((name) => (Object.hasOwn(args, name) ? args[name] : null));
+    const key = createHash('sha256').update(JSON.stringify([inputs, values])).digest('hex');
+    return `ARG SERAI_CACHE_${key.slice(0, 16)}=\n${text}`;
+  });
+}
+
+/** Returns the offset at which the here-document of the instruction `text` ends, or 0 if it has none. */
+function hereDocumentEnd(dockerfile: string, text: string, offset: number): number {
+  const word = [...text.matchAll(/<<-?["']?(\w+)/g)].at(-1)?.[1];
+  const length = word ? dockerfile.slice(offset).search(new RegExp(`^\\t*${word}\\r?$`, 'm')) : -1;
+  return length < 0 ? 0 : offset + length;
+}

@@ -5,7 +5,12 @@ import { posix } from 'node:path';
 import { RE2JS } from 're2js';
 import { AppError } from '#base';
 
-const wildcards: Readonly<Record<string, string>> = { '**/': '(.*/)?', '**': '.*', '*': '[^/]*', '?': '[^/]' };
+const wildcards: Readonly<Record<string, string>> = {
+  '**/': '(.*/)?',
+  '**': '.*',
+  '*': '[^/]*',
+  '?': '[^/]',
+};
 
 /** A pattern also matches everything below a directory that it matches. */
 function compile(pattern: string): RE2JS {
@@ -15,13 +20,19 @@ function compile(pattern: string): RE2JS {
   try {
     return RE2JS.compile(`${source}(/.*)?`, RE2JS.DOTALL);
   } catch (cause) {
-    throw new AppError('invalid', `.dockerignore has the invalid pattern ${JSON.stringify(pattern)}`, { cause });
+    throw new AppError('invalid', `.dockerignore has the invalid pattern ${JSON.stringify(pattern)}`, {
+      cause,
+    });
   }
 }
 
 /** The rules of a `.dockerignore` file. Paths are relative to the context, with `/` as separator. */
 export class DockerIgnore {
-  readonly #rules: readonly { readonly isException: boolean; readonly text: string; readonly pattern: RE2JS }[];
+  readonly #rules: readonly {
+    readonly isException: boolean;
+    readonly text: string;
+    readonly pattern: RE2JS;
+  }[];
 
   /** @throws AppError `invalid` */
   constructor(content: string) {
@@ -44,7 +55,10 @@ export class DockerIgnore {
     return this.#rules.some(({ isException, text }) => {
       const [literal = ''] = text.split(/[*?[\\]/, 1);
       const isOpen = literal !== text && /\/|\*\*/.test(text.slice(literal.length));
-      return isException && (literal.startsWith(`${directory}/`) || (isOpen && `${directory}/`.startsWith(literal)));
+      return (
+        isException &&
+        (literal.startsWith(`${directory}/`) || (isOpen && `${directory}/`.startsWith(literal)))
+      );
     });
   }
 }

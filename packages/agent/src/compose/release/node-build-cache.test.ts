@@ -6,7 +6,8 @@ import { hasBindMount, withArgumentKeys } from './node-build-cache.ts';
 
 test("an argument's key changes with its value and defaults, and not with other arguments", () => {
   const keys = (global: string, local: string, args: Record<string, string>): string[] =>
-    withArgumentKeys(`ARG G=${global}\nFROM a\nARG G\narg L=${local}\n`, args).match(/SERAI_CACHE_\w+/g) ?? [];
+    withArgumentKeys(`ARG G=${global}\nFROM a\nARG G\narg L=${local}\n`, args).match(/SERAI_CACHE_\w+/g) ??
+    [];
   const changed = (others: string[]): boolean[] => keys('1', '1', {}).map((key, at) => key !== others[at]);
   assert.deepEqual(changed(keys('2', '1', {})), [true, false]);
   assert.deepEqual(changed(keys('1', '2', {})), [false, true]);

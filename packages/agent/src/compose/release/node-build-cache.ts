@@ -30,7 +30,9 @@ export function withArgumentKeys(dockerfile: string, args: Readonly<Record<strin
     }
     const inputs = namesIn(text).some((name) => namesIn(globals).includes(name)) ? globals + text : text;
     const values = namesIn(inputs).map((name) => (Object.hasOwn(args, name) ? args[name] : null));
-    const key = createHash('sha256').update(JSON.stringify([inputs, values])).digest('hex');
+    const key = createHash('sha256')
+      .update(JSON.stringify([inputs, values]))
+      .digest('hex');
     return `ARG SERAI_CACHE_${key.slice(0, 16)}=\n${text}`;
   });
 }

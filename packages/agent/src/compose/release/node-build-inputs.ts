@@ -68,7 +68,9 @@ export async function listBuildInputs(build: ComposeBuild, root: string): Promis
   if (dockerfile === undefined) throw new AppError('invalid', `${build.name}: ${path} does not exist`);
   if (hasBindMount(dockerfile)) flags.push('--no-cache');
   const rules = new DockerIgnore(
-    (await readWithin(root, `${path}.dockerignore`)) ?? (await readWithin(root, `${source}/.dockerignore`)) ?? '',
+    (await readWithin(root, `${path}.dockerignore`)) ??
+      (await readWithin(root, `${source}/.dockerignore`)) ??
+      '',
   );
 
   const relative = (packed: string): string => packed.slice(buildInputs.context.length + 1);

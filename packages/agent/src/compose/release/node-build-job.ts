@@ -74,7 +74,8 @@ export function buildFailure(
     return { error: new AppError('unavailable', message), blamesCache: false };
   }
   const isFull = fullDisk.test(log);
-  const limit = (what: string, key: string): string => `it ran out of ${what}: raise ${key} in plugin "build"`;
+  const limit = (what: string, key: string): string =>
+    `it ran out of ${what}: raise ${key} in plugin "build"`;
   const isOutOfMemory = end.Details?.['oom_killed'] === 'true';
   const lastLine = log.trim().split('\n').at(-1) ?? '';
   const why = isOutOfMemory

@@ -40,15 +40,24 @@ export interface BuildTarget {
  * `read-fs` in the namespace.
  * @throws AppError `unavailable` for an outage that may pass, and another code for a failed build
  */
-export async function buildOnNode(session: Session, build: ComposeBuild, target: BuildTarget): Promise<PushResult> {
+export async function buildOnNode(
+  session: Session,
+  build: ComposeBuild,
+  target: BuildTarget,
+): Promise<PushResult> {
   const { client, signal } = session;
   const entries = await listBuildInputs(build, target.root);
   const id = `serai-build-${target.owner}`;
   const name = `serai-build/${Buffer.from(target.owner).toString('hex')}`;
   try {
-    const namespace = await client.value(routes.namespaces.get, { params: { name: session.namespace }, signal });
+    const namespace = await client.value(routes.namespaces.get, {
+      params: { name: session.namespace },
+      signal,
+    });
     if (buildNetworkMode(namespace) === 'none')
-      target.onLog(`The build has no network: namespace "${namespace.Name}" allows neither "bridge" nor "cluster"\n`);
+      target.onLog(
+        `The build has no network: namespace "${namespace.Name}" allows neither "bridge" nor "cluster"\n`,
+      );
     const { reference: inputs } = await pushEntries(entries, { client, name, signal });
     for (let emptiesCache = false; ; emptiesCache = true) {
       await purge(session, id);
@@ -86,7 +95,8 @@ async function purge({ client, signal }: Session, id: string): Promise<void> {
 function classified(error: unknown): AppError {
   if (!(error instanceof ApiError)) return AppError.from(error);
   const mayPass = error.status >= 500 || [404, 429].includes(error.status);
-  const needs = error.status === 403 ? '. A build needs the capabilities submit-job, read-job and read-fs' : '';
+  const needs =
+    error.status === 403 ? '. A build needs the capabilities submit-job, read-job and read-fs' : '';
   const code = mayPass ? 'unavailable' : needs ? 'denied' : 'invalid';
   return new AppError(code, `${error.message}${needs}`, { cause: error });
 }
@@ -114,7 +124,9 @@ class Attempt {
     const started = this.#until(({ ClientStatus }) => ClientStatus !== 'pending', signal);
     // A log that breaks off is completed below.
     const logged = started.then(() => this.#copyLog(id, true, signal)).catch(() => {});
-    const failed = await Promise.race([ended, started.then(() => this.#built(id, signal))]).finally(() => over.abort());
+    const failed = await Promise.race([ended, started.then(() => this.#built(id, signal))]).finally(() =>
+      over.abort(),
+    );
     await logged;
     await this.#copyLog(id, false, this.#session.signal).catch(() => {});
     if (failed) return buildFailure(failed, this.#logTail);
@@ -124,7 +136,10 @@ class Attempt {
       const alloc = await this.#alloc();
       if (alloc && (isClientTerminal(alloc) || alloc.DesiredStatus !== 'run')) return buildFailure(alloc, '');
       // A layer in the cache may be damaged or missing.
-      return { error: classified(error), blamesCache: error instanceof ApiError && [400, 404].includes(error.status) };
+      return {
+        error: classified(error),
+        blamesCache: error instanceof ApiError && [400, 404].includes(error.status),
+      };
     }
   }
 
@@ -140,9 +155,18 @@ class Attempt {
     const { node } = this.#target;
     const found = await poll(this.#session, { everyMs: pollMs, forMs: buildPlacementTimeoutMs }, async () => {
       const id = (await this.#alloc())?.ID;
-      if (id) return (await unlessStatus([404, 500], client.value(routes.fs.list, { params: { id }, signal }))) && id;
-      const evaluations = await client.value(routes.jobs.evaluations, { params: { id: this.#job.id }, signal });
-      if (!evaluations?.some((each) => each.CreateIndex >= this.#job.index && each.FailedTGAllocs?.[buildTask])) return undefined;
+      if (id)
+        return (
+          (await unlessStatus([404, 500], client.value(routes.fs.list, { params: { id }, signal }))) && id
+        );
+      const evaluations = await client.value(routes.jobs.evaluations, {
+        params: { id: this.#job.id },
+        signal,
+      });
+      if (
+        !evaluations?.some((each) => each.CreateIndex >= this.#job.index && each.FailedTGAllocs?.[buildTask])
+      )
+        return undefined;
       throw new AppError(
         'unavailable',
         `node "${node}" can't build now: it must be ready and eligible, have 256 MB of memory free, and have plugin "build" enabled. See "serai node status"`,
@@ -192,6 +216,11 @@ class Attempt {
       const query = { path: `${buildTask}/${buildOutputDirectory}/${file}` };
       return (await client.open(routes.fs.cat, { params: { id }, query, signal })).chunks();
     };
-    return await pushLayout(read, { client, name: pushedImageName(name) ?? name, prefer: this.#target.prefer ?? name, signal });
+    return await pushLayout(read, {
+      client,
+      name: pushedImageName(name) ?? name,
+      prefer: this.#target.prefer ?? name,
+      signal,
+    });
   }
 }

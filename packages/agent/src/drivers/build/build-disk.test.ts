@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import assert from 'node:assert/strict';
+import { mkdtemp, readdir, rm, utimes, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { test } from 'node:test';
-import { parseMountInfo } from '#base';
-import { pathsOfDisk } from './build-disk.ts';
+import { dayMs, parseMountInfo } from '#base';
+import { pathsOfDisk, removeOldDisks } from './build-disk.ts';
 
 test("only a build's own disk is unmounted, never the file system around its mount point", () => {
   const table = [
@@ -17,4 +20,15 @@ test("only a build's own disk is unmounted, never the file system around its mou
   assert.deepEqual(pathsOfDisk(mounts, '/run/builds/a'), ['/data/a/image', '/run/builds/a']);
   assert.deepEqual(pathsOfDisk(mounts, '/run/builds/unmounted'), []);
   assert.deepEqual(pathsOfDisk(mounts, '/run/builds/bound'), []);
+});
+
+test('a disk is deleted after 14 days without a build', async (t) => {
+  const directory = await mkdtemp(join(tmpdir(), 'serai-disks-'));
+  t.after(() => rm(directory, { recursive: true }));
+  for (const [name, day] of Object.entries({ old: 5, recent: 7 })) {
+    await writeFile(join(directory, name), '');
+    await utimes(join(directory, name), new Date(day * dayMs), new Date(day * dayMs));
+  }
+  await removeOldDisks(directory, 20 * dayMs);
+  assert.deepEqual(await readdir(directory), ['recent']);
 });

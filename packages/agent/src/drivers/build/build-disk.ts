@@ -24,7 +24,14 @@ export interface BuildDisk {
 
 async function mount({ file, mountPoint }: BuildDisk): Promise<void> {
   await mkdir(mountPoint, { recursive: true, mode: 0o711 });
-  await mustRunProgram('mount', ['-t', 'ext4', '-o', 'loop,nodev,noatime,noinit_itable', inUse(file), mountPoint]);
+  await mustRunProgram('mount', [
+    '-t',
+    'ext4',
+    '-o',
+    'loop,nodev,noatime,noinit_itable',
+    inUse(file),
+    mountPoint,
+  ]);
 }
 
 /** Returns false if the cache is missing, damaged, nearly full or of another size. */
@@ -43,7 +50,10 @@ async function mountCache(disk: BuildDisk, bytes: number): Promise<boolean> {
 }
 
 /** Mounts a namespace's disk, and returns whether it has the cache of earlier builds. The caller holds its lock. */
-export async function mountDisk(disk: BuildDisk, { bytes, isEmptied }: { bytes: number; isEmptied: boolean }): Promise<boolean> {
+export async function mountDisk(
+  disk: BuildDisk,
+  { bytes, isEmptied }: { bytes: number; isEmptied: boolean },
+): Promise<boolean> {
   const { file, mountPoint } = disk;
   await mkdir(dirname(file), { recursive: true, mode: 0o700 });
   if (!isEmptied && (await mountCache(disk, bytes))) return true;
@@ -51,10 +61,22 @@ export async function mountDisk(disk: BuildDisk, { bytes, isEmptied }: { bytes: 
   for (const each of [file, inUse(file)]) await rm(each, { force: true });
   const { bavail, bsize } = await statfs(dirname(file));
   if (bavail * bsize < bytes + buildDiskReserveLimit)
-    throw new AppError('unavailable', `${dirname(file)} lacks space for a build: free some, or lower disk_mb in plugin "build"`);
+    throw new AppError(
+      'unavailable',
+      `${dirname(file)} lacks space for a build: free some, or lower disk_mb in plugin "build"`,
+    );
   await mustRunProgram('fallocate', ['--length', String(bytes), inUse(file)]);
   // A disk is discarded after a crash, so it needs no journal.
-  await mustRunProgram('mkfs.ext4', ['-q', '-m0', '-i8192', '-O', '^has_journal', '-E', 'nodiscard', inUse(file)]);
+  await mustRunProgram('mkfs.ext4', [
+    '-q',
+    '-m0',
+    '-i8192',
+    '-O',
+    '^has_journal',
+    '-E',
+    'nodiscard',
+    inUse(file),
+  ]);
   await mount(disk);
   return false;
 }

@@ -18,7 +18,14 @@ import {
   parseTaskConfig,
   stringListField,
 } from '#model';
-import type { DriverCapabilities, ExitResult, IsRecorded, StartContext, StartedTask, TaskStart } from '../contract.ts';
+import type {
+  DriverCapabilities,
+  ExitResult,
+  IsRecorded,
+  StartContext,
+  StartedTask,
+  TaskStart,
+} from '../contract.ts';
 import type { DriverDependencies, DriverFactory, PluginConfig } from '../driver-factory.ts';
 import { defaultPidsLimit } from '../isolated/isolation-config.ts';
 import { explainStartFailure, Sandbox } from '../isolated/sandbox.ts';
@@ -40,7 +47,8 @@ const pluginFields = {
   insecure_registries: stringListField(),
 };
 type Plugin = ConfigOf<typeof pluginFields>;
-const parsePlugin = (config: PluginConfig): Plugin => parseDriverConfig('config of plugin build', pluginFields, config);
+const parsePlugin = (config: PluginConfig): Plugin =>
+  parseDriverConfig('config of plugin build', pluginFields, config);
 
 const Handle = struct('BuildHandle', { cache: str, deadlineMs: int });
 
@@ -53,7 +61,13 @@ interface Build {
 
 class BuildDriver extends SupervisedDriver {
   readonly name = buildTaskSchema.driver;
-  readonly capabilities: DriverCapabilities = { sendSignals: false, exec: false, fsIsolation: 'image', mounts: true, networks: true };
+  readonly capabilities: DriverCapabilities = {
+    sendSignals: false,
+    exec: false,
+    fsIsolation: 'image',
+    mounts: true,
+    networks: true,
+  };
   readonly #settings: { plugin: Plugin };
   readonly #sandbox: Sandbox;
   readonly #locks = new KeyedSemaphore({ total: maxBuildsAtOnce, perKey: 1 });
@@ -64,11 +78,22 @@ class BuildDriver extends SupervisedDriver {
 
   constructor(plugin: Plugin, deps: DriverDependencies) {
     const settings = { plugin };
-    super({ get enabled() { return settings.plugin.enabled; }, noCgroups: false }, deps);
+    super(
+      {
+        get enabled() {
+          return settings.plugin.enabled;
+        },
+        noCgroups: false,
+      },
+      deps,
+    );
     this.#settings = settings;
     this.#sandbox = new Sandbox({ noPivotRoot: false, pidsLimit: defaultPidsLimit }, deps);
     this.#disks = join(deps.stateDir ?? '', 'builds');
-    this.#mounts = join('/run/serai-builds', createHash('sha256').update(this.#disks).digest('hex').slice(0, 16));
+    this.#mounts = join(
+      '/run/serai-builds',
+      createHash('sha256').update(this.#disks).digest('hex').slice(0, 16),
+    );
   }
 
   prepareConfig(config: PluginConfig): () => void {
@@ -88,18 +113,28 @@ class BuildDriver extends SupervisedDriver {
 
   protected override async detect(): Promise<Readonly<Record<string, string>>> {
     await this.#sandbox.detect();
-    for (const [program, path] of [['buildah', buildEnv.PATH], ['mkfs.ext4', process.env['PATH']]] as const)
+    for (const [program, path] of [
+      ['buildah', buildEnv.PATH],
+      ['mkfs.ext4', process.env['PATH']],
+    ] as const)
       if (!(await findInPath(program, path)))
-        throw new AppError('not-found', `${program} is not installed (Debian: apt install buildah e2fsprogs)`);
+        throw new AppError(
+          'not-found',
+          `${program} is not installed (Debian: apt install buildah e2fsprogs)`,
+        );
     await removeOldDisks(this.#disks, this.deps.clock.nowMs());
     return {};
   }
 
   override checkAllowed(task: TaskStart, options: { readonly withoutHostAccess: boolean }): void {
     super.checkAllowed(task, options);
-    const hasExtras = task.siblings > 0 || task.devices.length > 0 || task.mounts.some((each) => !each.isGenerated);
+    const hasExtras =
+      task.siblings > 0 || task.devices.length > 0 || task.mounts.some((each) => !each.isGenerated);
     if (!task.network || hasExtras)
-      throw new AppError('denied', "a build must be alone in a group with its own network, and can't have volumes or devices");
+      throw new AppError(
+        'denied',
+        "a build must be alone in a group with its own network, and can't have volumes or devices",
+      );
   }
 
   override async start(task: TaskStart, context?: StartContext): Promise<StartedTask> {
@@ -125,11 +160,21 @@ class BuildDriver extends SupervisedDriver {
     const isEmptied = (task.config as BuildTaskConfig).empty_cache;
     const hasOldCache = await mountDisk(disk, { bytes: disk_mb * 2 ** 20, isEmptied });
     const { host, own } = await prepareRoot(disk.mountPoint, task, insecure_registries);
-    const resources = { ...task.resources, Memory: { ...task.resources.Memory, MemoryMB: memory_mb, MemoryMaxMB: 0 } };
+    const resources = {
+      ...task.resources,
+      Memory: { ...task.resources.Memory, MemoryMB: memory_mb, MemoryMaxMB: 0 },
+    };
     const user = { name: 'root', uid: 0, gid: 0, groups: [0], home: buildEnv.HOME };
     const container = await this.#sandbox.prepareUnprivileged(
       { ...task, resources, mounts: own },
-      { user, cgroup, capabilities: buildCapabilities, host, ids: buildIds, rootDir: join(disk.mountPoint, 'root') },
+      {
+        user,
+        cgroup,
+        capabilities: buildCapabilities,
+        host,
+        ids: buildIds,
+        rootDir: join(disk.mountPoint, 'root'),
+      },
     );
     const args = [...this.commandOf(), buildScript({ hasOldCache, timeoutMs: timeout })] as const;
     return { command: args[0], args, env: buildEnv, workDir: '/', identity: user, ...container };
@@ -138,7 +183,11 @@ class BuildDriver extends SupervisedDriver {
   override async recover(task: Pick<TaskStart, 'id' | 'paths'>, handle: unknown): Promise<boolean> {
     const { cache, deadlineMs } = decode(Handle, handle);
     if (!this.#builds.has(task.id))
-      this.#builds.set(task.id, { disk: this.#diskOf(task.id, cache), deadlineMs, unlock: await this.#lock(cache) });
+      this.#builds.set(task.id, {
+        disk: this.#diskOf(task.id, cache),
+        deadlineMs,
+        unlock: await this.#lock(cache),
+      });
     return await super.recover(task, handle).catch(async (error: unknown) => {
       await unmountDisk(this.#build(task.id).disk.mountPoint).finally(() => this.#release(task.id));
       throw error;
@@ -177,7 +226,8 @@ class BuildDriver extends SupervisedDriver {
   async sweep(_isKnown: unknown, isRecorded?: IsRecorded): Promise<number> {
     for (const name of await readdir(this.#mounts).catch(() => [])) {
       const id = decodeURIComponent(name);
-      if (!this.#builds.has(id) && !isRecorded?.(id.split('/')[0] ?? '', id)) await unmountDisk(join(this.#mounts, name));
+      if (!this.#builds.has(id) && !isRecorded?.(id.split('/')[0] ?? '', id))
+        await unmountDisk(join(this.#mounts, name));
     }
     return 0;
   }
@@ -195,7 +245,10 @@ class BuildDriver extends SupervisedDriver {
   /** Waits for a namespace's turn, and returns the function that ends it. */
   #lock(cache: string, signal = new AbortController().signal): Promise<() => void> {
     return new Promise((resolve, reject) => {
-      this.#locks.for(cache).run(signal, () => new Promise<void>((unlock) => resolve(unlock))).catch(reject);
+      this.#locks
+        .for(cache)
+        .run(signal, () => new Promise<void>((unlock) => resolve(unlock)))
+        .catch(reject);
     });
   }
 

@@ -14,7 +14,9 @@ export const buildIds = { first: 0x8000_0000, count: 0x7fff_0000 };
 
 /** Root's capabilities in the build's user namespace. They have no effect on anything of the host. */
 export const buildCapabilities =
-  'chown dac_override fowner fsetid kill setfcap setgid setpcap setuid net_bind_service sys_chroot sys_admin'.split(' ');
+  'chown dac_override fowner fsetid kill setfcap setgid setpcap setuid net_bind_service sys_chroot sys_admin'.split(
+    ' ',
+  );
 
 const hostPaths = ['/bin', '/lib', '/lib64', '/sbin', '/usr', '/etc/ssl/certs', '/etc/pki/ca-trust'];
 
@@ -34,7 +36,13 @@ export const buildEnv = {
  * Returns the script of a build. An OCI layout gets only the layers that it lacks, but drops Docker's additions to the
  * configuration, such as `HEALTHCHECK`. Only `commit` writes it uncompressed. The script then waits, so that the image can be read.
  */
-export const buildScript = ({ hasOldCache, timeoutMs }: { hasOldCache: boolean; timeoutMs: number }): string => `
+export const buildScript = ({
+  hasOldCache,
+  timeoutMs,
+}: {
+  hasOldCache: boolean;
+  timeoutMs: number;
+}): string => `
 cd /input && {
   rm -f /image/index.json && mkdir -p $TMPDIR &&
   find $TMPDIR -mindepth 1 -maxdepth 1 ! -name 'buildah-cache*' -exec rm -rf {} + &&
@@ -48,7 +56,9 @@ echo built
 exec sleep ${Math.ceil(timeoutMs / 1000)}`;
 
 function configuration(insecureRegistries: readonly string[]): Record<string, string> {
-  const insecure = insecureRegistries.map((each) => `[[registry]]\nlocation = ${JSON.stringify(each)}\ninsecure = true\n`);
+  const insecure = insecureRegistries.map(
+    (each) => `[[registry]]\nlocation = ${JSON.stringify(each)}\ninsecure = true\n`,
+  );
   return {
     passwd: 'root:x:0:0::/tmp:/bin/sh\n',
     'containers/policy.json': '{"default":[{"type":"insecureAcceptAnything"}]}',
@@ -71,15 +81,23 @@ export async function prepareRoot(
   const files = configuration(insecureRegistries);
   // They are copied, since a build could write to a mounted file.
   for (const name of ['hosts', 'resolv.conf']) {
-    const source = mounts.findLast(({ target, isGenerated }) => isGenerated && target === `/etc/${name}`)?.source;
+    const source = mounts.findLast(
+      ({ target, isGenerated }) => isGenerated && target === `/etc/${name}`,
+    )?.source;
     files[name] = source ? await readFile(source, 'utf8') : '';
   }
-  for (const name of ['etc/containers', 'tmp', 'var/tmp', 'run', 'sys']) await mkdir(join(root, name), { recursive: true });
+  for (const name of ['etc/containers', 'tmp', 'var/tmp', 'run', 'sys'])
+    await mkdir(join(root, name), { recursive: true });
   for (const [name, text] of Object.entries(files)) await writeFile(join(root, 'etc', name), text);
   await mustRunProgram('cp', ['-RP', '--preserve=mode', paths.localDir, join(root, 'input')]);
   await mustRunProgram('chown', ['-hR', `${buildIds.first}:${buildIds.first}`, root]);
 
-  const own = ['cache', 'image'].map((name) => ({ source: join(disk, name), target: `/${name}`, readOnly: false, propagation: 'private' as const }));
+  const own = ['cache', 'image'].map((name) => ({
+    source: join(disk, name),
+    target: `/${name}`,
+    readOnly: false,
+    propagation: 'private' as const,
+  }));
   for (const directory of [disk, ...own.map(({ source }) => source)]) {
     await mkdir(directory, { recursive: true });
     await chown(directory, buildIds.first, buildIds.first);

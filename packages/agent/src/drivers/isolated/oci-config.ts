@@ -180,11 +180,13 @@ function systemMounts({ helper, hostIpc, lacksMessageQueues, ids }: ContainerSpe
           mount('/dev/mqueue', 'mqueue', safe),
         ]),
     // A user namespace can't mount sysfs for a network that it does not own.
-    ...(ids ? [] : [
-    mount('/sys', 'sysfs', [...safe, 'ro']),
-    // Runtimes such as the JVM read their limits here.
-    mount('/sys/fs/cgroup', 'cgroup', [...safe, 'relatime', 'ro']),
-    ]),
+    ...(ids
+      ? []
+      : [
+          mount('/sys', 'sysfs', [...safe, 'ro']),
+          // Runtimes such as the JVM read their limits here.
+          mount('/sys/fs/cgroup', 'cgroup', [...safe, 'relatime', 'ro']),
+        ]),
     mount(helperPath, 'bind', ['bind', 'ro', 'nosuid', 'nodev'], helper),
   ];
 }

@@ -136,12 +136,18 @@ export class Sandbox {
   /** Like `prepare`, for a container with a user namespace and its own root, which sees nothing of the allocation. */
   async prepareUnprivileged(
     { paths, mounts, network, resources }: TaskStart,
-    { cgroup, host, ...spec }: Pick<SandboxSpec, 'user' | 'cgroup' | 'capabilities'> &
+    {
+      cgroup,
+      host,
+      ...spec
+    }: Pick<SandboxSpec, 'user' | 'cgroup' | 'capabilities'> &
       Required<Pick<ContainerSpec, 'ids' | 'rootDir'>> & { readonly host: readonly Mount[] },
   ): Promise<Pick<TaskProcess, 'container' | 'seccompFilter'>> {
     const { noPivotRoot, pidsLimit } = this.#options;
     const own = await this.#deps.supervisor.forRuntime(cgroup);
-    const seccompFilter = this.#seccompFilter(spec.capabilities.map((name) => (name === 'sys_admin' ? ownMounts : name)));
+    const seccompFilter = this.#seccompFilter(
+      spec.capabilities.map((name) => (name === 'sys_admin' ? ownMounts : name)),
+    );
     const config = ociConfig({
       ...spec,
       helper: own.helper,
@@ -152,7 +158,10 @@ export class Sandbox {
       hostPids: false,
       hostIpc: false,
       cgroup: own.cgroup?.name,
-      limits: containerLimitsOf(resources, { processes: pidsLimit, noSwap: own.cgroup?.canLimitSwap ?? false }),
+      limits: containerLimitsOf(resources, {
+        processes: pidsLimit,
+        noSwap: own.cgroup?.canLimitSwap ?? false,
+      }),
       seccompFilter,
     });
     const runtime = await this.#findRuntime();

@@ -21,7 +21,8 @@ export async function pushLayout(
     for await (const piece of pieces) yield Buffer.from(piece);
   };
   const read = async function* (wanted: ReadonlySet<string>): AsyncGenerator<SourceLayer> {
-    for (const digest of wanted) yield { digest, sizeBytes: 0, content: buffers(await open(layoutPath({ digest }))) };
+    for (const digest of wanted)
+      yield { digest, sizeBytes: 0, content: buffers(await open(layoutPath({ digest }))) };
   };
   return await push({ config, layers: parseImageConfig(config).layers, read }, options);
 }

@@ -82,7 +82,10 @@ export interface SyscallPolicy {
 /** Returns the allowed system calls for a task with these capabilities. */
 export function syscallPolicy(capabilities: readonly string[]): SyscallPolicy {
   const extra = names(...capabilities.map((name) => byCapability[name] ?? ''));
-  return { allowed: [...always, ...extra], makesNamespaces: capabilities.includes('sys_admin') || capabilities.includes(ownMounts) };
+  return {
+    allowed: [...always, ...extra],
+    makesNamespaces: capabilities.includes('sys_admin') || capabilities.includes(ownMounts),
+  };
 }
 
 /**

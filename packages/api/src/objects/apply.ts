@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Declarative configuration: the objects of a directory, and the plan that makes the cluster match them.
 
-import { any, bool, duration, list, opt, ptr, type Static, str, struct, time, uint } from '../schema.ts';
+import { any, bool, bytes, duration, list, opt, ptr, type Static, str, struct, time, uint } from '../schema.ts';
 import { JobDiff } from './diff.ts';
 import { JobSubmission } from './job.ts';
 
@@ -198,9 +198,40 @@ export const GitSource = struct('GitSource', {
   /** For a Compose project: its job's ID, once that is known, and its latest commits, the newest first. */
   Project: opt(str),
   Commits: opt(list(GitCommit)),
+  /** Whether a webhook may start its syncs, and the webhook's URL while the ingress has a host for it. */
+  Webhook: opt(bool),
+  WebhookURL: opt(str),
   Warnings: list(str),
   CreateIndex: uint,
   ModifyIndex: uint,
 });
 /** A Git repository that the cluster follows, without its credentials, and the result of its last sync. */
 export interface GitSource extends Static<typeof GitSource> {}
+
+/** A Git source's webhook, after a change. */
+export const GitWebhook = struct('GitWebhook', {
+  /** '' if the webhook is off. */
+  URL: str,
+  /** Returned only by the request that generates it. */
+  Secret: str,
+});
+/** A Git source's webhook, after a change. */
+export interface GitWebhook extends Static<typeof GitWebhook> {}
+
+/** A request to turn a Git source's webhook on or off. With `Rotate`, one that is on gets a new secret. */
+export const GitWebhookChange = struct('GitWebhookChange', { Enabled: bool, Rotate: bool });
+
+/** The request of a forge to a Git source's webhook: its body, and the headers that may prove its sender. */
+export const GitDelivery = struct('GitDelivery', {
+  Body: bytes,
+  /** `X-Hub-Signature-256`, of GitHub, Gitea and Forgejo. */
+  HubSignature: str,
+  /** `X-Gitlab-Token`. */
+  Token: str,
+  /** `webhook-id`, `webhook-timestamp` and `webhook-signature`, of GitLab's signing tokens. */
+  MessageID: str,
+  Timestamp: str,
+  Signatures: str,
+});
+/** The request of a forge to a Git source's webhook. */
+export interface GitDelivery extends Static<typeof GitDelivery> {}

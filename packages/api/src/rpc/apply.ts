@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // Apply.* and GitSource.*: declarative configuration.
 
-import { ApplyRequest, ApplyResult, GitSource, GitSourceSpec } from '../objects/apply.ts';
-import { lists, manages, readsObject, writes } from '../permissions/access.ts';
+import { ApplyRequest, ApplyResult, GitDelivery, GitSource, GitSourceSpec, GitWebhook, GitWebhookChange } from '../objects/apply.ts';
+import { lists, manages, openWrites, readsObject, writes } from '../permissions/access.ts';
 import { allOf } from '../permissions/requirement.ts';
 import { bool, list, opt, ptr, str, struct } from '../schema.ts';
 import {
@@ -62,4 +62,14 @@ export const GitSource_Sync = method('GitSource.Sync', writes(allOf('submit-job'
     ...writeRequest,
   }),
   reply: struct('GitSourceSyncResponse', { Source: GitSource, ...writeMeta }),
+});
+/** RPC that turns a Git source's webhook on or off, or replaces its secret. It leaves the source's ModifyIndex as it is. */
+export const GitSource_SetWebhook = method('GitSource.SetWebhook', manages, {
+  request: struct('GitSourceSetWebhookRequest', { Name: str, Change: GitWebhookChange, ...writeRequest }),
+  reply: struct('GitSourceSetWebhookResponse', { Webhook: GitWebhook, ...writeMeta }),
+});
+/** RPC that starts a sync of a Git source, if the delivery proves the secret of its webhook. It doesn't wait for the sync. */
+export const GitSource_Hook = method('GitSource.Hook', openWrites, {
+  request: struct('GitSourceHookRequest', { Name: str, Delivery: GitDelivery, ...writeRequest }),
+  reply: GenericResponse,
 });

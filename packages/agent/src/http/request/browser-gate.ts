@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 // Access rules of the browser port, which requires no client certificate and so requires a token instead. A caller
-// without one gets only the UI's files, the login routes and the public keys of workload identities, not even what the
+// without one gets only the UI's files, the login routes, signed webhooks and the public keys of workload identities, not even what the
 // anonymous policy allows.
 
 import type { IncomingHttpHeaders } from 'node:http';
@@ -35,12 +35,14 @@ export function denyBootstrap(route: { readonly name: string }): void {
 }
 
 /**
- * Denies an HTTP request without an ACL token on the browser port, which requires no client certificate. Login and
- * public key routes are exempt.
+ * Denies an HTTP request without an ACL token on the browser port, which requires no client certificate. Login,
+ * webhook and public key routes are exempt.
  * @throws AppError `denied`
  */
 export function requireToken(token: string, route: { readonly name: string }): void {
   if (token !== '' || loginRoutes.has(route.name) || publicKeys.has(route.name)) return;
+  // A forge proves the secret of the source's webhook instead.
+  if (route.name === 'git-source.hook') return;
   throw new AppError(
     'denied',
     'Permission denied: this port requires a token; sign in with "serai ui -authenticate"',

@@ -22,6 +22,7 @@ import { evaluationHandlers } from './evaluations.ts';
 import { eventHandlers } from './events.ts';
 import { forwardCall } from './forward.ts';
 import { fsHandlers } from './fs.ts';
+import { gitSourceHandlers } from './git-hook.ts';
 import { imageHandlers } from './images.ts';
 import { jobHandlers } from './jobs.ts';
 import { keyringHandlers, wellKnownHandlers } from './keyring.ts';
@@ -69,6 +70,7 @@ const handlers: Readonly<Record<string, Readonly<Record<string, unknown>>>> = {
   scaling: scalingHandlers,
   services: serviceHandlers,
   backup: backupHandlers,
+  gitSources: gitSourceHandlers,
   images: imageHandlers,
   volumes: volumeHandlers,
   csi: csiHandlers,

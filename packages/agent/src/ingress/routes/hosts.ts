@@ -67,6 +67,7 @@ interface HostRequest {
 export function ingressHostProblem(host: string, request: HostRequest): string | undefined {
   const { namespace, holder, needsReservation, settings } = request;
   if (host === settings.UIHost) return `${host} is the address of the web UI: use another name`;
+  if (host === settings.WebhookHost) return `${host} is the address of Git webhooks: use another name`;
   const reserved = reservationOfHost(host, settings);
   if (reserved?.namespace === namespace) return undefined;
   const fix = `an operator can assign it with "serai ingress reserve -namespace=${namespace} ${host.replace('*.', '')}"`;

@@ -33,6 +33,7 @@ import { openGitSecrets, sealGitSecrets } from '../keyring/git-secrets.ts';
 import type { ApplyContext } from './context.ts';
 import { checkGitSourceSpec } from './git-settings.ts';
 import { gitSourceView } from './git-view.ts';
+import { gitWebhookEndpoints } from './git-webhook.ts';
 import { rejectInvalidObject } from './kind.ts';
 
 /** Maximum number of Git sources in a region. */
@@ -48,6 +49,7 @@ export function gitSourceEndpoints(context: ApplyContext): readonly Endpoint[] {
   const view = (row: GitSourceRow, guard: AccessGuard): GitSource =>
     gitSourceView(store.snapshot(), row, guard.has('read-logs', row.Namespace));
   return [
+    ...gitWebhookEndpoints(context),
     endpoint(GitSource_List, (_, { guard }) => {
       const state = store.snapshot();
       return {
@@ -145,14 +147,14 @@ async function putSource(
     .write('put Git source', (tx) => {
       const stored = replacedSource(tx, Name, spec);
       // They may have been set since the source was read.
-      const { Values } = stored ? openGitSecrets(keyring, stored) : {};
+      const { Values, Webhook } = stored ? openGitSecrets(keyring, stored) : {};
       const row = {
         ...(stored ?? make(GitSource, { Name, CreateIndex: tx.index })),
         ...settings,
         // Another branch need not descend from what was applied.
         ...((before?.URL !== spec.URL || before.Branch !== spec.Branch) && { AppliedCommit: '' }),
         AccessorID: token.AccessorID,
-        Sealed: sealGitSecrets(keyring, Name, { ...secrets, ...(Values && { Values }) }),
+        Sealed: sealGitSecrets(keyring, Name, { ...secrets, ...(Values && { Values }), ...(Webhook && { Webhook }) }),
         ModifyIndex: tx.index,
       };
       const isSame = !stored || releaseSettings(stored) === releaseSettings(row);

@@ -23,6 +23,7 @@ import {
   regularIngressRoutes,
   templateRoutesOfJob,
   traefikPriorityCheck,
+  gitHookRoutes,
   webUiRoutes,
   wildcardOfHost,
   withItemOwner,
@@ -184,7 +185,7 @@ function withOperatorRoutes(
   watch: WatchSet,
 ): IngressRoute[] {
   const settings = ingressSettingsRow(state).Settings;
-  const routes = [...webUiRoutes(settings), ...ingressDefinitions(settings).routes, ...ofJobs];
+  const routes = [...webUiRoutes(settings), ...gitHookRoutes(settings), ...ingressDefinitions(settings).routes, ...ofJobs];
   return routes.map(ingressRouteResolver(ingressScope(state, routes, watch)));
 }
 

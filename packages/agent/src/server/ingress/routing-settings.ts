@@ -53,13 +53,17 @@ export function routingSettingsOf({
   };
 }
 
-/** Returns the hosts of the web UI and of the operator's routers, each with what it would be. */
+/** Returns the hosts of the web UI, of Git webhooks and of the operator's routers, each with what it would be. */
 function operatorHosts(settings: IngressSettings): Map<string, string> {
   const hosts = new Map(
     ingressDefinitions(settings).routes.map(({ Host, Service }) => [Host, `the host of ${Service}`]),
   );
   if (hosts.has(settings.UIHost))
     throw new AppError('invalid', `${settings.UIHost} can't be the host of both the web UI and a router`);
+  const { WebhookHost } = settings;
+  if (WebhookHost && hosts.has(WebhookHost))
+    throw new AppError('invalid', `${WebhookHost} can't be the host of both Git webhooks and a router`);
+  if (WebhookHost) hosts.set(WebhookHost, 'the host of Git webhooks');
   return settings.UIHost === '' ? hosts : hosts.set(settings.UIHost, "the web UI's host");
 }
 

@@ -122,8 +122,8 @@ function storedSecrets(state: StateReader, server: CertSubjectRow): string[] {
   ];
   return [
     ...[...state.list('gitSources')].map(
-      ({ Name }) =>
-        `the credentials of Git source ${Name}; "serai git update ${Name}" also gives it a new token`,
+      ({ Name, Webhook }) =>
+        `the credentials of Git source ${Name}; "serai git update ${Name}" also gives it a new token${Webhook ? ', and -rotate-webhook a new webhook secret' : ''}`,
     ),
     ...[...state.list('backupSettings')].map(
       () =>

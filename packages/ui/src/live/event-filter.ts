@@ -18,6 +18,8 @@ const topics: Readonly<Record<string, readonly string[]>> = {
   jobs: work,
   project: [...status, 'Operation'],
   operation: ['Operation'],
+  // A manual release or rollback holds a source.
+  'git-source': ['GitSource', 'Operation'],
   allocations: ['Allocation'],
   deployments: ['Deployment', 'Allocation'],
   evaluations: ['Evaluation'],

@@ -38,6 +38,7 @@ const allTopics = [
   'Service',
   'Operation',
   'Check',
+  'GitSource',
   'Node',
 ] as const;
 /** Delay before reconnecting a broken stream, in milliseconds. */

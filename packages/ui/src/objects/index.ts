@@ -30,3 +30,4 @@ export {
   nodeState,
   taskState,
 } from './state.ts';
+export { gitCommitBadge } from './git-commit.ts';

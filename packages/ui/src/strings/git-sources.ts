@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-/** UI strings of the page for Git sources. */
+/** UI strings of the page for Git sources, and of an app's commits. */
 export const gitSourceStrings = {
   noun: 'source',
   none: 'No Git sources',
@@ -23,6 +23,28 @@ export const gitSourceStrings = {
   knownHosts: 'SSH host keys',
   signers: 'Commit signers',
   signersHint: 'SSH or OpenPGP public keys. Empty accepts unsigned commits.',
+  composeFiles: 'Compose files',
+  composeFilesHint: 'Separate paths with commas. Empty finds compose.yaml or docker-compose.yml.',
+  envFiles: 'Compose env files',
+  envFilesHint: 'Not even .env is read unless you name it.',
+  profiles: 'Compose profiles',
+  projectName: 'Compose project name',
+  buildNode: 'Build node',
+  buildNodeHint: 'The name of the node that builds the Compose services that have “build”.',
+  app: 'App',
+  commits: 'Commits',
+  origin: (name: string, repository: string): string => `Git source ${name} follows ${repository}`,
+  log: 'Build log',
+  logOf: (commit: string): string => `Build log of commit ${commit}`,
+  commitStates: {
+    queued: 'Queued',
+    building: 'Building',
+    releasing: 'Releasing',
+    released: 'Released',
+    failed: 'Failed',
+    blocked: 'Blocked',
+    superseded: 'Superseded',
+  } as Readonly<Record<string, string>>,
   repository: 'Repository',
   commit: 'Applied commit',
   status: 'Status',
@@ -35,5 +57,5 @@ export const gitSourceStrings = {
     synced: 'Synced',
   },
   sync: 'Sync now',
-  synced: (name: string): string => `Source ${name} was applied`,
+  synced: (name: string): string => `Source ${name} was synced`,
 } as const;

@@ -37,6 +37,7 @@ const needs: ReadonlyMap<string, Requirement> = new Map<string, Requirement>([
   ['Service', 'read-job'],
   ['Operation', 'read-job'],
   ['Check', 'read-job'],
+  ['GitSource', 'read-job'],
   ['Node', 'node:read'],
   ['HostVolume', 'host-volume-read'],
   ['CSIVolume', 'csi-read-volume'],

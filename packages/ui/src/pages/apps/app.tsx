@@ -5,6 +5,7 @@ import {
   ApiError,
   type AttentionItem,
   isOperationOpen,
+  type GitSource,
   type Operation,
   type Project,
   routes,
@@ -29,6 +30,7 @@ import { readableErrors } from '../../strings/error-list.ts';
 import { operationStrings } from '../../strings/operations.ts';
 import { pageTitles } from '../../strings/pages.ts';
 import { AppCharts } from './charts.tsx';
+import { Commits, useGitSource } from './commits.tsx';
 import { Environment } from './environment.tsx';
 import { ReleaseLogs } from './logs.tsx';
 import { badgeWithProblems, ProblemList, useProblems } from './problems.tsx';
@@ -57,7 +59,8 @@ export function Page({ params, query }: PageProps): JSX.Element {
   // An app exists only once its first release has stored the job.
   const isMissing = result.error instanceof ApiError && result.error.status === 404;
   const shown = useShownOperations(operations, isMissing);
-  const isAwaited = isMissing && (work.first || shown.length > 0);
+  const source = useGitSource(name);
+  const isAwaited = isMissing && (work.first || shown.length > 0 || source !== undefined);
   // "Healthy" waits for the problems, which may contradict it.
   const status =
     result.value?.Status === 'healthy' && problems.first
@@ -91,13 +94,7 @@ export function Page({ params, query }: PageProps): JSX.Element {
           )
         }
       >
-        {result.value?.URLs?.map((url) => (
-          <div key={url} class="long">
-            <a href={url} target="_blank" rel="noopener noreferrer">
-              {url}
-            </a>
-          </div>
-        ))}
+        {result.value?.URLs?.map(siteLink)}
       </PageHeader>
       {work.error !== undefined && result.error === undefined && (
         <ProblemNotice error={work.error} retry={work.retry} />
@@ -105,13 +102,14 @@ export function Page({ params, query }: PageProps): JSX.Element {
       {shown.toReversed().map((each) => (
         <OperationNotice key={each.ID} operation={each} />
       ))}
+      {isAwaited && source && <Commits source={source} />}
       {!isAwaited && (
         <Loaded key={`${Namespace} ${ID}`} result={result}>
           {(app) => (
             <>
               <Tabs label={strings.tabsLabel} current={view} tabs={tabs} />
               {view === 'overview' && <ProblemList app={app} problems={problems} />}
-              <View app={app} view={view} query={query} operations={operations} issues={problems.issues} />
+              <View {...{ app, view, query, operations, source }} issues={problems.issues} />
             </>
           )}
         </Loaded>
@@ -119,6 +117,14 @@ export function Page({ params, query }: PageProps): JSX.Element {
     </>
   );
 }
+
+const siteLink = (url: string): JSX.Element => (
+  <div key={url} class="long">
+    <a href={url} target="_blank" rel="noopener noreferrer">
+      {url}
+    </a>
+  </div>
+);
 
 /** Returns the open operations, and the latest one if its failure is news, left something behind, or left no app. */
 function useShownOperations(operations: readonly Operation[], isMissing: boolean): Operation[] {
@@ -132,6 +138,7 @@ function useShownOperations(operations: readonly Operation[], isMissing: boolean
 interface ViewProps extends Pick<PageProps, 'query'> {
   readonly app: Project;
   readonly view: string;
+  readonly source: GitSource | undefined;
   readonly operations: readonly Operation[];
   readonly issues: readonly AttentionItem[];
 }
@@ -143,7 +150,7 @@ function selectedRelease({ Release, Releases: all }: Project, wanted: string | n
   );
 }
 
-function View({ app, view, query, operations, issues }: ViewProps): JSX.Element {
+function View({ app, view, query, operations, issues, source }: ViewProps): JSX.Element {
   const releases = { app, operations };
   if (view === 'releases') return <Releases {...releases} />;
   if (view === 'environment') return <Environment app={app} />;
@@ -158,6 +165,7 @@ function View({ app, view, query, operations, issues }: ViewProps): JSX.Element 
   return (
     <>
       <Services app={app} issues={issues} />
+      {source && <Commits source={source} />}
       <AppCharts app={app} />
       <Volumes app={app} />
       <Section title={releaseStrings.latest}>

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
 // The page of Git sources.
 
-import { type GitSource, GitSourceSpec, make, routes } from '@serai/api';
+import { GitCompose, type GitSource, GitSourceSpec, make, routes } from '@serai/api';
 import type { JSX } from 'preact';
-import { client, GuardedButton, useClusterActions } from '../../app/index.ts';
+import { client, GuardedButton, linkTo, useClusterActions } from '../../app/index.ts';
 import { Badge, type Column, PageHeader, parseTimestamp, Time } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
+import { gitCommitBadge } from '../../objects/index.ts';
 import { gitSourceStrings as strings } from '../../strings/git-sources.ts';
 import { pageTitles } from '../../strings/pages.ts';
 import { recordStrings } from '../../strings/records.ts';
@@ -14,9 +15,6 @@ import { commaList, type RecordField, type RecordKind, RecordList } from '../../
 type Draft = GitSourceSpec & { readonly Name: string };
 type KeysOf<V> = { [K in keyof Draft]: Draft[K] extends V ? K : never }[keyof Draft];
 
-/** Syncs cause no events, so the list is fetched at this interval in milliseconds. */
-const refreshMs = 10_000;
-
 const text = (name: KeysOf<string>) => ({
   get: (draft: Draft) => draft[name],
   set: (draft: Draft, value: string) => ({ ...draft, [name]: value.trim() }),
@@ -24,6 +22,18 @@ const text = (name: KeysOf<string>) => ({
 const choice = (name: KeysOf<boolean>) => ({
   get: (draft: Draft) => String(draft[name]),
   set: (draft: Draft, value: string) => ({ ...draft, [name]: value === 'true' }),
+});
+const withCompose = (draft: Draft, change: Partial<GitCompose>): Draft => ({
+  ...draft,
+  Compose: make(GitCompose, { ...draft.Compose, ...change }),
+});
+const composeText = (name: 'ProjectName' | 'BuildNode') => ({
+  get: (draft: Draft) => draft.Compose?.[name] ?? '',
+  set: (draft: Draft, value: string) => withCompose(draft, { [name]: value.trim() }),
+});
+const composeList = (name: 'Files' | 'EnvFiles' | 'Profiles') => ({
+  get: (draft: Draft) => draft.Compose?.[name]?.join(', ') ?? '',
+  set: (draft: Draft, value: string) => withCompose(draft, { [name]: commaList(value) }),
 });
 
 const fields: readonly RecordField<Draft>[] = [
@@ -45,9 +55,14 @@ const fields: readonly RecordField<Draft>[] = [
   { label: strings.sshKey, hint: strings.secretHint, lines: 2, ...text('SSHKey') },
   { label: strings.knownHosts, lines: 2, ...text('KnownHosts') },
   { label: strings.signers, hint: strings.signersHint, lines: 2, ...text('Signers') },
+  { label: strings.composeFiles, hint: strings.composeFilesHint, ...composeList('Files') },
+  { label: strings.envFiles, hint: strings.envFilesHint, ...composeList('EnvFiles') },
+  { label: strings.profiles, ...composeList('Profiles') },
+  { label: strings.projectName, ...composeText('ProjectName') },
+  { label: strings.buildNode, hint: strings.buildNodeHint, ...composeText('BuildNode') },
 ];
 
-const blank: Draft = { ...make(GitSourceSpec, { Namespace: 'default' }), Name: '' };
+const blank: Draft = { ...make(GitSourceSpec, { Namespace: 'default', Compose: make(GitCompose, {}) }), Name: '' };
 
 const kind: RecordKind<Draft> = {
   strings,
@@ -71,7 +86,7 @@ export function Page(): JSX.Element {
       <RecordList
         title={pageTitles.gitSources}
         kind={kind}
-        result={useLive(routes.gitSources.list, { options: { namespace: '*' } }, { everyMs: refreshMs })}
+        result={useLive(routes.gitSources.list, { options: { namespace: '*' } })}
         idOf={({ Name }) => Name}
         columns={columns}
       />
@@ -86,6 +101,11 @@ const columns: readonly Column<GitSource>[] = [
     key: 'repository',
     title: strings.repository,
     cell: ({ URL, Branch, Path }) => [URL, Branch, Path].filter(Boolean).join(' · '),
+  },
+  {
+    key: 'app',
+    title: strings.app,
+    cell: ({ Project: ID, Namespace }) => ID && <a href={linkTo.app({ ID, Namespace })}>{ID}</a>,
   },
   { key: 'commit', title: strings.commit, cell: (source) => <Commit source={source} /> },
   { key: 'status', title: strings.status, wide: true, cell: (source) => <Status source={source} /> },
@@ -108,7 +128,7 @@ function Commit({ source }: Props): JSX.Element | null {
 function Status({ source }: Props): JSX.Element {
   const { Paused, Error: error, Held, Undeployed, Warnings, AppliedCommit } = source;
   const { states } = strings;
-  if (Paused || (error === '' && AppliedCommit === ''))
+  if (Paused || (error === '' && AppliedCommit === '' && !source.Commits?.length))
     return <Badge tone="off" label={Paused ? states.paused : states.pending} />;
   return (
     <>
@@ -118,8 +138,10 @@ function Status({ source }: Props): JSX.Element {
   );
 }
 
-function SyncBadge({ source: { Error: error, Held, Undeployed } }: Props): JSX.Element {
+function SyncBadge({ source: { Error: error, Held, Undeployed, Commits } }: Props): JSX.Element {
   const { states } = strings;
+  const [newest] = Commits ?? [];
+  if (newest && newest.State !== 'released') return <Badge {...gitCommitBadge(newest)} />;
   if (error !== '') return <Badge tone="bad" label={states.failing} />;
   if (Held?.length) return <Badge tone="busy" label={states.held} />;
   if (Undeployed?.length) return <Badge tone="bad" label={states.degraded} />;

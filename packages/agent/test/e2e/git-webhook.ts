@@ -5,7 +5,6 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { createHmac } from 'node:crypto';
-import { readFileSync } from 'node:fs';
 import { request } from 'node:https';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
@@ -115,10 +114,8 @@ test("a tenant can't publish the host below its own domain, and a webhook doesn'
   assert.deepEqual((await shop.source()).Commits?.[0], failed);
 });
 
-test("the app's page follows the commits", { skip: skipUnlessNightly || (!hasBrowser && 'Chromium is missing') }, async (t) => {
-  const address = /^ui \{[^}]*address *= "(.+?)"/m.exec(readFileSync(join(machine.directory, 'data/serai.hcl'), 'utf8'));
-  const browser = await TestBrowser.start(`https://${address?.[1]}`);
-  t.after(() => browser.close());
+test("the app's page follows the commits", { skip: skipUnlessNightly() || (!hasBrowser && 'Chromium is missing') }, async () => {
+  await using browser = await TestBrowser.start('https://127.0.0.1:4649');
   const pages = [];
   for (const dark of [false, true]) {
     const page = await (await signedInContext({ browser }, env['NOMAD_TOKEN'] ?? '', { dark })).newPage();

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { createHmac } from 'node:crypto';
 import { test } from 'node:test';
 import { GitDelivery, make } from '@serai/api';
-import { KeyedSemaphore, silentLogger, TaskSet } from '#base';
+import { KeyedSemaphore, nullLogger, TaskSet } from '#base';
 import { VirtualClock } from '#testing';
 import { provesSecret } from './git-signature.ts';
 import { SyncRequests } from './git-sync-requests.ts';
@@ -40,7 +40,7 @@ function requestsWithSyncsOf(durationMs: number) {
   const clock = new VirtualClock();
   const running = new KeyedSemaphore({ total: 4, perKey: 1 });
   const started: string[] = [];
-  const requests = new SyncRequests(new TaskSet(silentLogger), clock, {
+  const requests = new SyncRequests(new TaskSet(nullLogger), clock, {
     sync: (name, signal, onStart) =>
       running.for(name).run(signal, async () => {
         onStart();

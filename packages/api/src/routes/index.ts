@@ -7,7 +7,7 @@ export * from './acl-login.ts';
 export * from './acl-sessions.ts';
 export * from './agent.ts';
 export * from './allocations.ts';
-export { maxApplyBytes } from './apply.ts';
+export { gitHookPath, maxApplyBytes, maxGitHookBytes } from './apply.ts';
 export * from './client.ts';
 export * from './events.ts';
 export { type Forwarding, isForwarding, Lookup } from './forward.ts';

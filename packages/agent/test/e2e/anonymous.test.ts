@@ -256,7 +256,7 @@ async function sweepCatalog(cluster: Cluster): Promise<void> {
   assert.equal((await cluster.http('catalog', `GET /v1/kv/${name}?raw`, cluster.root)).text, canary);
 }
 
-/** Routes of the browser port that need no token: ways to log in, and public keys. */
+/** Routes of the browser port that need no token: ways to log in, public keys, and signed webhooks. */
 const openToBrowsers: Readonly<Record<string, RegExp>> = {
   'acl-auth-methods.list': /^200 \[\]$/,
   'well-known.keys': /^200 \{"keys":\[(?!.*"d":)/,
@@ -266,6 +266,7 @@ const openToBrowsers: Readonly<Record<string, RegExp>> = {
   'login.jwt': /^4\d\d /,
   'login.oidc-auth-url': /^4\d\d /,
   'login.oidc-complete-auth': /^4\d\d /,
+  'git-source.hook': /^401 the request does not prove a webhook's secret$/,
 };
 
 /** Routes that don't validate a token, and return only health and addresses. */

@@ -80,7 +80,7 @@ test('a webhook needs a host that the operator names, and shows its secret once'
 test('only the secret starts a sync, and a denial does not tell whether the source exists', async (t) => {
   const commit = shop.push('two', { 'site/index.html': 'two' });
   const denied = await deliver(signed(), { path: '/v1/git/hook/unknown' });
-  assert.match(denied, /^403 /);
+  assert.match(denied, /^401 /);
   const wrong = [{}, signed(''), signed('wrong'), signed(secret, '{}'), { 'x-gitlab-token': 'wrong' }];
   for (const headers of [...wrong, { 'x-nomad-token': env['NOMAD_TOKEN'] ?? '' }])
     assert.equal(await deliver(headers), denied);
@@ -149,10 +149,10 @@ test('a rotation changes only the secret, and a webhook that is off denies it', 
   const old = secret;
   secret = secretIn(await machine.ok('git update -rotate-webhook dev'));
   assert.deepEqual(await shop.source(), before);
-  assert.match(await deliver(signed(old)), /^403 /);
+  assert.match(await deliver(signed(old)), /^401 /);
   assert.equal(await deliver(), '200');
   await machine.ok('git update -webhook=false dev');
-  assert.match(await deliver(), /^403 /);
+  assert.match(await deliver(), /^401 /);
 });
 
 test('a flood is rate limited, and its denials are audited in few lines', async () => {
@@ -161,7 +161,7 @@ test('a flood is rate limited, and its denials are audited in few lines', async 
     const round = Array.from({ length: 10 }, (_, at) => deliver({}, { path: `/v1/git/hook/x${statuses.length + at}` }));
     statuses.push(...(await Promise.all(round)).map((each) => each.slice(0, 3)));
   }
-  assert.deepEqual(new Set(statuses), new Set(['403', '429']));
+  assert.deepEqual(new Set(statuses), new Set(['401', '429']));
   const log = await machine.ok('audit search -limit=500');
   const lines = log.split('\n').filter((line) => line.includes('git-source.hook'));
   assert.ok(lines.length > 0 && lines.length <= 25, log);

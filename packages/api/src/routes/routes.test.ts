@@ -51,13 +51,15 @@ const waysToToken = [
 const ownPermissions = '/v1/acl/may';
 /** Reports what the policy in the body would allow, so the response depends only on the request. */
 const policyCheck = '/v1/acl/check';
+/** Its caller proves the secret of a Git source's webhook instead of a token. */
+const signedWebhook = '/v1/git/hook/:name';
 
 test('every write route requires authentication and is audited, apart from listed exceptions', () => {
   for (const route of allRoutes) {
     const { name, path, methods, security } = route;
     if (methods.includes('GET') || [ownPermissions, policyCheck].includes(path)) continue;
     assert.notEqual(security.audit, 'none', name);
-    if (waysToToken.includes(path)) continue;
+    if (waysToToken.includes(path) || path === signedWebhook) continue;
     assert.equal(security.callers, 'user', name);
     // It is created for the caller and has the caller's permissions.
     if (['acl-tokens.one-time', 'acl-sessions.end', 'acl-sessions.leave'].includes(name)) continue;
@@ -84,6 +86,7 @@ test('public routes expose nothing about jobs or tasks', () => {
       '/v1/status/peers',
       '/v1/regions',
       ...waysToToken,
+      signedWebhook,
       ownPermissions,
       '/.well-known/jwks.json',
       '/.well-known/openid-configuration',

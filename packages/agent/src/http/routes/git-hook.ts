@@ -3,6 +3,7 @@
 
 import { buffer } from 'node:stream/consumers';
 import { GitSource_Hook, type routes } from '@serai/api';
+import { AppError } from '#base';
 import type { HandlersOf } from '../request/call.ts';
 import { ConcurrencyLimiter } from '../request/rates.ts';
 import { empty } from '../response/outcome.ts';
@@ -30,6 +31,10 @@ export const gitSourceHandlers: HandlersOf<typeof routes.gitSources> = {
       const args = { ...call.write(), Region: call.agentRegion, AuthToken: '', Name: call.params.name, Delivery };
       await call.services.rpc.call(GitSource_Hook, args, { signal: call.signal });
       return empty();
+    } catch (error) {
+      // Only the secret authenticates a forge, and no permission would help it.
+      if (AppError.from(error).code !== 'denied') throw error;
+      throw new AppError('unauthenticated', "the request does not prove a webhook's secret", { status: 401 });
     } finally {
       receiving.leave('write');
     }

@@ -290,6 +290,12 @@ export class Server {
       stopping: this.#stopping.signal,
       collectAll: () => this.#leader.collectAll(),
       self: () => this.localCaller(),
+      ...this.#gitServices(),
+    };
+  }
+
+  #gitServices(): Pick<ServerContext, 'syncGitSource' | 'requestGitSync' | 'stopGitBuild'> {
+    return {
       syncGitSource: (name, signal) => this.#leader.gitSources.sync(name, signal),
       requestGitSync: (name) => this.#leader.gitSources.request(name),
       stopGitBuild: (name) => this.#leader.gitSources.releases.stop(name),

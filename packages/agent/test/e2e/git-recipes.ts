@@ -44,7 +44,9 @@ async function followTutorial(machine: ComposeMachine, shop: GitShop): Promise<v
 async function followPreviewRecipe(machine: ComposeMachine, shop: GitShop): Promise<void> {
   const guide = readFileSync(join(root, 'docs/guides/compose.md'), 'utf8');
   const recipe = guide.split('\n## ').find((each) => each.startsWith('Deploy previews')) ?? assert.fail();
-  const [policy = '', setup = '', pipeline = ''] = recipe.matchAll(/```\w.*\n([^`]+)\n```/g).map(([, text]) => text);
+  const [policy = '', setup = '', pipeline = ''] = recipe
+    .matchAll(/```\w.*\n([^`]+)\n```/g)
+    .map(([, text]) => text);
   machine.file('previews.hcl', policy);
   let printed = '';
   for (const line of setup.split('\n')) printed = await machine.ok(line.replace('serai ', ''));

@@ -27,7 +27,10 @@ after(async () => {
 
 const host = 'hooks.dev.test';
 const service = 'image: "serai/test:1", init: true, deploy: { update_config: { monitor: 1s } }';
-const compose = (name = 'dev.test', more = `  worker: { ${service}, command: sleep 999 }`): string => `services:
+const compose = (
+  name = 'dev.test',
+  more = `  worker: { ${service}, command: sleep 999 }`,
+): string => `services:
   web: { ${service}, command: busybox httpd -f -p 80 -h /site, volumes: ["./site:/site:ro"], labels: [
     traefik.enable=true, "traefik.http.routers.web.rule=Host(\`${name}\`)", traefik.http.routers.web.entrypoints=web,
     traefik.http.services.web.loadbalancer.server.port=80] }
@@ -43,7 +46,10 @@ const signed = (key = secret, body = payload): Record<string, string> => ({
 });
 
 /** Sends a request to the ingress as a forge does, and returns its status and body. */
-function deliver(headers = signed(), { path = '/v1/git/hook/dev', body = payload, method = 'POST' } = {}): Promise<string> {
+function deliver(
+  headers = signed(),
+  { path = '/v1/git/hook/dev', body = payload, method = 'POST' } = {},
+): Promise<string> {
   const options = { host: machine.address, servername: host, ca, path, method, agent: false };
   return new Promise((resolve, reject) => {
     request({ ...options, headers: { host, ...headers } }, (response) =>
@@ -69,7 +75,9 @@ test('a webhook needs a host that the operator names, and shows its secret once'
   const WebhookURL = `https://${host}/v1/git/hook/dev`;
   assert.deepEqual(await shop.source(env), { ...before, Webhook: true, WebhookURL });
   assert.doesNotMatch(await machine.ok('git update -webhook -interval=23h dev'), /whsec_/);
-  assert.throws(() => execFileSync('grep', ['-rqFD', 'skip', secret, join(machine.directory, 'data')]), { status: 1 });
+  assert.throws(() => execFileSync('grep', ['-rqFD', 'skip', secret, join(machine.directory, 'data')]), {
+    status: 1,
+  });
   await eventually('the published webhook', waitTimeoutMs, async () => {
     ca = await machine.ok('ingress ca');
     assert.equal(await deliver(), '200');
@@ -96,7 +104,13 @@ test('only the secret starts a sync, and a denial does not tell whether the sour
 
 test('the host serves nothing else, and no large body', async () => {
   const token = { 'x-nomad-token': env['NOMAD_TOKEN'] ?? '' };
-  for (const path of ['/ui/', '/v1/jobs', '/v1/git/sources', '/v1/git/hook/../sources', '/v1/git/hook/..%2Fsources'])
+  for (const path of [
+    '/ui/',
+    '/v1/jobs',
+    '/v1/git/sources',
+    '/v1/git/hook/../sources',
+    '/v1/git/hook/..%2Fsources',
+  ])
     assert.match(await deliver(token, { path, method: 'GET' }), /^40[04] /, path);
   const length = { 'content-length': String(1024 * 1024 + 1) };
   assert.match(await deliver({ ...signed(), ...length }, { body: '' }), /^413 /);
@@ -114,7 +128,9 @@ test("a tenant can't publish the host below its own domain, and a webhook doesn'
   assert.deepEqual((await shop.source()).Commits?.[0], failed);
 });
 
-test("the app's page follows the commits", { skip: skipUnlessNightly() || (!hasBrowser && 'Chromium is missing') }, async () => {
+test("the app's page follows the commits", {
+  skip: skipUnlessNightly() || (!hasBrowser && 'Chromium is missing'),
+}, async () => {
   await using browser = await TestBrowser.start('https://127.0.0.1:4649');
   const pages = [];
   for (const dark of [false, true]) {
@@ -139,7 +155,10 @@ test("the app's page follows the commits", { skip: skipUnlessNightly() || (!hasB
       if (directory) await commits.screenshot({ path: join(directory, `commits-${at}-${view.width}.png`) });
     }
     await page.goto('/ui/git-sources');
-    await page.getByRole('row', { name: /shop .*Blocked/ }).getByRole('link', { name: 'shop' }).waitFor();
+    await page
+      .getByRole('row', { name: /shop .*Blocked/ })
+      .getByRole('link', { name: 'shop' })
+      .waitFor();
   }
   assert.deepEqual(browser.errors, []);
 });
@@ -158,7 +177,9 @@ test('a rotation changes only the secret, and a webhook that is off denies it', 
 test('a flood is rate limited, and its denials are audited in few lines', async () => {
   const statuses: string[] = [];
   while (!statuses.includes('429') && statuses.length < 600) {
-    const round = Array.from({ length: 10 }, (_, at) => deliver({}, { path: `/v1/git/hook/x${statuses.length + at}` }));
+    const round = Array.from({ length: 10 }, (_, at) =>
+      deliver({}, { path: `/v1/git/hook/x${statuses.length + at}` }),
+    );
     statuses.push(...(await Promise.all(round)).map((each) => each.slice(0, 3)));
   }
   assert.deepEqual(new Set(statuses), new Set(['401', '429']));

@@ -1,7 +1,20 @@
 // SPDX-License-Identifier: MPL-2.0
 // Declarative configuration: the objects of a directory, and the plan that makes the cluster match them.
 
-import { any, bool, bytes, duration, list, opt, ptr, type Static, str, struct, time, uint } from '../schema.ts';
+import {
+  any,
+  bool,
+  bytes,
+  duration,
+  list,
+  opt,
+  ptr,
+  type Static,
+  str,
+  struct,
+  time,
+  uint,
+} from '../schema.ts';
 import { JobDiff } from './diff.ts';
 import { JobSubmission } from './job.ts';
 

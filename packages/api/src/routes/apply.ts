@@ -1,5 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
-import { ApplyRequest, ApplyResult, GitSource, GitSourceSpec, GitWebhook, GitWebhookChange } from '../objects/apply.ts';
+import {
+  ApplyRequest,
+  ApplyResult,
+  GitSource,
+  GitSourceSpec,
+  GitWebhook,
+  GitWebhookChange,
+} from '../objects/apply.ts';
 import {
   Apply_Run,
   GitSource_Delete,

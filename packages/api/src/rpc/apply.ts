@@ -1,7 +1,15 @@
 // SPDX-License-Identifier: MPL-2.0
 // Apply.* and GitSource.*: declarative configuration.
 
-import { ApplyRequest, ApplyResult, GitDelivery, GitSource, GitSourceSpec, GitWebhook, GitWebhookChange } from '../objects/apply.ts';
+import {
+  ApplyRequest,
+  ApplyResult,
+  GitDelivery,
+  GitSource,
+  GitSourceSpec,
+  GitWebhook,
+  GitWebhookChange,
+} from '../objects/apply.ts';
 import { lists, manages, openWrites, readsObject, writes } from '../permissions/access.ts';
 import { allOf } from '../permissions/requirement.ts';
 import { bool, list, opt, ptr, str, struct } from '../schema.ts';

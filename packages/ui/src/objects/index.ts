@@ -7,6 +7,7 @@ export { ChangeLine, changeKey, isNamespacedKind } from './change-line.tsx';
 export { changeCount, diffSummary } from './diff/diff-lines.ts';
 export { JobDiffView } from './diff/job-diff.tsx';
 export { evaluationColumns } from './evaluation-columns.tsx';
+export { gitCommitBadge } from './git-commit.ts';
 export { imageName, imageReference } from './image-name.ts';
 export { isEventIssue, issueTone } from './issues.ts';
 export { FailDeployment, PromoteDeployment } from './job-actions/deployment.tsx';
@@ -30,4 +31,3 @@ export {
   nodeState,
   taskState,
 } from './state.ts';
-export { gitCommitBadge } from './git-commit.ts';

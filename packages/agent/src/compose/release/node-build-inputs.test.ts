@@ -20,7 +20,13 @@ function repository(t: TestContext, files: Readonly<Record<string, string>>) {
     else writeFileSync(path, text);
   }
   return async (more: Partial<ComposeBuild> = {}, context = '.'): Promise<string[]> => {
-    const plain = { name: 'shop/web', dockerfile: undefined, args: {}, target: undefined, platform: undefined };
+    const plain = {
+      name: 'shop/web',
+      dockerfile: undefined,
+      args: {},
+      target: undefined,
+      platform: undefined,
+    };
     const entries = await listBuildInputs({ ...plain, context: join(root, context), ...more }, root);
     return entries.flatMap(({ path }) => /^context\/(.+)/.exec(path)?.[1] ?? []);
   };
@@ -51,7 +57,14 @@ test('nothing outside the repository is read', async (t) => {
 test("keys that a node can't honor are rejected", async (t) => {
   const list = repository(t, {});
   const flags = { network: ['--network=host'], ssh: [], pull: ['--pull'] };
-  const rest = { directory: '', composeFile: '', service: '', env: {}, contexts: [], inlineDockerfile: undefined };
+  const rest = {
+    directory: '',
+    composeFile: '',
+    service: '',
+    env: {},
+    contexts: [],
+    inlineDockerfile: undefined,
+  };
   await assert.rejects(list({ definition: { ...rest, flags } }), /support "build.network", "build.ssh"\./);
   await assert.rejects(list({ context: 'https://example.com/app.git' }), /a remote context/);
 });

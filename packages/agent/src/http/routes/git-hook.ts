@@ -28,7 +28,13 @@ export const gitSourceHandlers: HandlersOf<typeof routes.gitSources> = {
         Signatures: header('webhook-signature'),
       };
       // The sender is unknown, so it chooses no region, and no token of its own counts.
-      const args = { ...call.write(), Region: call.agentRegion, AuthToken: '', Name: call.params.name, Delivery };
+      const args = {
+        ...call.write(),
+        Region: call.agentRegion,
+        AuthToken: '',
+        Name: call.params.name,
+        Delivery,
+      };
       await call.services.rpc.call(GitSource_Hook, args, { signal: call.signal });
       return empty();
     } catch (error) {

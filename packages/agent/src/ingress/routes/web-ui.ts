@@ -30,5 +30,7 @@ export function gitHookRoutes({ WebhookHost: Host }: IngressSettings): IngressRo
   const limits = { MaxBodyBytes: maxGitHookBytes, RateLimit: maxGitHookRate, TimeoutMs: gitHookTimeoutMs };
   const Policy = { TLS: 'auto', StripPath: false, Allow: [], BasicAuth: [], ...limits };
   const owner = { Namespace: '', JobID: '', Service: 'Git webhooks' };
-  return Host ? [{ Host, Path: gitHookPath, ...owner, RedirectTo: '', Policy, Backends: [], Problem: '' }] : [];
+  return Host
+    ? [{ Host, Path: gitHookPath, ...owner, RedirectTo: '', Policy, Backends: [], Problem: '' }]
+    : [];
 }

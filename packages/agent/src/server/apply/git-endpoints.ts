@@ -154,7 +154,11 @@ async function putSource(
         // Another branch need not descend from what was applied.
         ...((before?.URL !== spec.URL || before.Branch !== spec.Branch) && { AppliedCommit: '' }),
         AccessorID: token.AccessorID,
-        Sealed: sealGitSecrets(keyring, Name, { ...secrets, ...(Values && { Values }), ...(Webhook && { Webhook }) }),
+        Sealed: sealGitSecrets(keyring, Name, {
+          ...secrets,
+          ...(Values && { Values }),
+          ...(Webhook && { Webhook }),
+        }),
         ModifyIndex: tx.index,
       };
       const isSame = !stored || releaseSettings(stored) === releaseSettings(row);

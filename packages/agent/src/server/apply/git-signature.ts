@@ -21,7 +21,10 @@ export function provesSecret(delivery: GitDelivery, secret: string): boolean {
   const body = delivery.Body ?? new Uint8Array();
   const hub = createHmac('sha256', secret).update(body).digest('hex');
   const key = Buffer.from(secret.replace(/^whsec_/, ''), 'base64');
-  const standard = createHmac('sha256', key).update(`${MessageID}.${Timestamp}.`).update(body).digest('base64');
+  const standard = createHmac('sha256', key)
+    .update(`${MessageID}.${Timestamp}.`)
+    .update(body)
+    .digest('base64');
   const proofs = [
     isSame(HubSignature, `sha256=${hub}`),
     isSame(Token, secret),

@@ -8,8 +8,8 @@ import { aclToken, appliedObjectId, type GitSourceRow, hasAppliedObjects, withQu
 import { openGitSecrets } from '../keyring/git-secrets.ts';
 import type { ApplyContext, CommitObjects, ComposeCheckout, ReadGitSource } from './context.ts';
 import { GitReleases } from './git-releases.ts';
-import { SyncRequests } from './git-sync-requests.ts';
 import { namesCompose, requireProtectedPassword } from './git-settings.ts';
+import { SyncRequests } from './git-sync-requests.ts';
 
 /** Maximum number of Git sources that are synced at once. */
 const maxConcurrentSyncs = 4;

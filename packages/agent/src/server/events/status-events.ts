@@ -2,7 +2,13 @@
 // Stream events that Nomad lacks: the operations of Compose projects, Git sources, and the health checks of services.
 // They only say what has changed, and reach only subscribers that name their topic.
 
-import { type GitSourceRow, isProjectOperation, type OperationRow, type RowChange, type StateReader } from '#state';
+import {
+  type GitSourceRow,
+  isProjectOperation,
+  type OperationRow,
+  type RowChange,
+  type StateReader,
+} from '#state';
 import type { Event } from './event.ts';
 
 const gitSourceEvent = ({ Name, Namespace, Project }: GitSourceRow): Event => ({

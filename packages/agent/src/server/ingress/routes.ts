@@ -6,6 +6,7 @@ import type { IngressBackend, IngressPolicy, IngressRoute, Job } from '@serai/ap
 import {
   allRoutesOfJob,
   type DeclaredIngressRoute,
+  gitHookRoutes,
   guardMiddlewaresOf,
   hasItemOptions,
   type IngressScope,
@@ -23,7 +24,6 @@ import {
   regularIngressRoutes,
   templateRoutesOfJob,
   traefikPriorityCheck,
-  gitHookRoutes,
   webUiRoutes,
   wildcardOfHost,
   withItemOwner,
@@ -185,7 +185,12 @@ function withOperatorRoutes(
   watch: WatchSet,
 ): IngressRoute[] {
   const settings = ingressSettingsRow(state).Settings;
-  const routes = [...webUiRoutes(settings), ...gitHookRoutes(settings), ...ingressDefinitions(settings).routes, ...ofJobs];
+  const routes = [
+    ...webUiRoutes(settings),
+    ...gitHookRoutes(settings),
+    ...ingressDefinitions(settings).routes,
+    ...ofJobs,
+  ];
   return routes.map(ingressRouteResolver(ingressScope(state, routes, watch)));
 }
 

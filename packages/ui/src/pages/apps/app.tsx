@@ -4,8 +4,8 @@
 import {
   ApiError,
   type AttentionItem,
-  isOperationOpen,
   type GitSource,
+  isOperationOpen,
   type Operation,
   type Project,
   routes,

@@ -14,13 +14,23 @@ import { gitSourceStrings as strings } from '../../strings/git-sources.ts';
 const shownCommits = 3;
 
 /** Returns the Git source of an app, if it has one. The app need not exist yet. */
-export function useGitSource({ ID, Namespace }: { readonly ID: string; readonly Namespace: string }): GitSource | undefined {
+export function useGitSource({
+  ID,
+  Namespace,
+}: {
+  readonly ID: string;
+  readonly Namespace: string;
+}): GitSource | undefined {
   const { value } = useLive(routes.gitSources.list, { options: { namespace: Namespace } });
   return value?.find((source) => source.Namespace === Namespace && source.Project === ID);
 }
 
 /** Shows a Git source's commits with their logs, which its entry in a list lacks. */
-export function Commits({ source: { Name: name, Namespace: namespace } }: { readonly source: GitSource }): JSX.Element {
+export function Commits({
+  source: { Name: name, Namespace: namespace },
+}: {
+  readonly source: GitSource;
+}): JSX.Element {
   const result = useLive(routes.gitSources.get, { params: { name }, options: { namespace } });
   return (
     <Section title={strings.commits}>
@@ -40,7 +50,10 @@ function History({ source }: { readonly source: GitSource }): JSX.Element {
         {source.Paused && <Badge tone="off" label={states.paused} />}
       </p>
       {source.Error !== '' && (
-        <Notice tone={isBlocked ? 'warn' : 'bad'} title={isBlocked ? strings.commitStates['blocked'] : states.failing}>
+        <Notice
+          tone={isBlocked ? 'warn' : 'bad'}
+          title={isBlocked ? strings.commitStates['blocked'] : states.failing}
+        >
           <pre class="lines long">{source.Error}</pre>
         </Notice>
       )}
@@ -59,7 +72,13 @@ function History({ source }: { readonly source: GitSource }): JSX.Element {
   );
 }
 
-function CommitLine({ source, commit }: { readonly source: GitSource; readonly commit: GitCommit }): JSX.Element {
+function CommitLine({
+  source,
+  commit,
+}: {
+  readonly source: GitSource;
+  readonly commit: GitCommit;
+}): JSX.Element {
   const { Commit, Subject, Reason, Release, Log } = commit;
   const app = { ID: source.Project ?? '', Namespace: source.Namespace };
   const at = parseTimestamp(commit.Fetched);

@@ -62,7 +62,10 @@ const fields: readonly RecordField<Draft>[] = [
   { label: strings.buildNode, hint: strings.buildNodeHint, ...composeText('BuildNode') },
 ];
 
-const blank: Draft = { ...make(GitSourceSpec, { Namespace: 'default', Compose: make(GitCompose, {}) }), Name: '' };
+const blank: Draft = {
+  ...make(GitSourceSpec, { Namespace: 'default', Compose: make(GitCompose, {}) }),
+  Name: '',
+};
 
 const kind: RecordKind<Draft> = {
   strings,

@@ -25,7 +25,11 @@ export interface WebhookChange {
 }
 
 /** Returns what the flags change about a source's webhook, if anything. */
-export function webhookChange(flags: Flags<'webhook'>, Rotate = false, before?: GitSource): WebhookChange | undefined {
+export function webhookChange(
+  flags: Flags<'webhook'>,
+  Rotate = false,
+  before?: GitSource,
+): WebhookChange | undefined {
   if (!flags.has('webhook') && !Rotate) return undefined;
   const Enabled = flags.has('webhook') ? flags.bool('webhook') : Boolean(before?.Webhook);
   if (Rotate && !Enabled) throw new UsageError('-rotate-webhook needs a webhook: turn it on with -webhook');
@@ -46,7 +50,8 @@ export async function setWebhook(
       ['Webhook Secret', Secret || '(unchanged; -rotate-webhook replaces it)'],
     ]),
   );
-  if (Secret !== '') ui.output("Enter both in the repository's webhook settings. The secret is not shown again.");
+  if (Secret !== '')
+    ui.output("Enter both in the repository's webhook settings. The secret is not shown again.");
 }
 
 /** Describes a source's webhook for its status. */

@@ -12,7 +12,14 @@ import { dataFlags, printData, schemaOf } from '../../output/data.ts';
 import { formatAge } from '../../output/format.ts';
 import { formatKeyValue, formatList } from '../../output/ui.ts';
 import { commitTable, composeRows, followCommit, printCommitLog } from './git-commits.ts';
-import { rotateWebhookFlag, setWebhook, type WebhookChange, webhookChange, webhookFlag, webhookText } from './git-webhook.ts';
+import {
+  rotateWebhookFlag,
+  setWebhook,
+  type WebhookChange,
+  webhookChange,
+  webhookFlag,
+  webhookText,
+} from './git-webhook.ts';
 
 /** Maximum size in bytes of a file with a Git source's keys or password. */
 const maxKeyFileBytes = 65_536;

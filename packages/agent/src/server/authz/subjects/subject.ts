@@ -71,7 +71,10 @@ const describers: ReadonlyMap<string, Describer> = new Map([
   // Its steps have events of their own, and a Git source applies every minute.
   describer(Apply_Run, ({ args, reply }) => ({ object: args.Apply.Source, ...(reply && { kind: 'read' }) })),
   // It only causes a fetch, and whoever has seen it can repeat it.
-  describer(GitSource_Hook, ({ args, reply }) => ({ object: args.Name.slice(0, 64), ...(reply && { kind: 'read' }) })),
+  describer(GitSource_Hook, ({ args, reply }) => ({
+    object: args.Name.slice(0, 64),
+    ...(reply && { kind: 'read' }),
+  })),
   describer(GitSource_SetWebhook, ({ args, reply }) => ({
     detail: sentence(args.Change.Enabled ? 'on' : 'off', reply?.Webhook.Secret && 'new secret'),
   })),

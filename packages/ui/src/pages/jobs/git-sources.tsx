@@ -13,7 +13,7 @@ import { recordStrings } from '../../strings/records.ts';
 import { commaList, type RecordField, type RecordKind, RecordList } from '../../widgets/records/index.ts';
 
 type Draft = GitSourceSpec & { readonly Name: string };
-type KeysOf<V> = { [K in keyof Draft]: Draft[K] extends V ? K : never }[keyof Draft];
+type KeysOf<V> = { [K in keyof Draft]-?: Draft[K] extends V ? K : never }[keyof Draft];
 
 const text = (name: KeysOf<string>) => ({
   get: (draft: Draft) => draft[name],

@@ -5,12 +5,11 @@ import { GitSource_Hook, GitSource_SetWebhook, type GitWebhook } from '@serai/ap
 import { refusedBy } from '#audit';
 import { AppError } from '#base';
 import { newSigningSecret } from '#notify';
-import type { Tx } from '#state';
+import { gitWebhookUrl, type Tx } from '#state';
 import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
 import { openGitSecrets, sealGitSecrets } from '../keyring/git-secrets.ts';
 import type { ApplyContext } from './context.ts';
 import { provesSecret } from './git-signature.ts';
-import { gitWebhookUrl } from './git-view.ts';
 
 /** Returns the RPC endpoints of the Git sources' webhooks. */
 export function gitWebhookEndpoints(context: ApplyContext): readonly Endpoint[] {

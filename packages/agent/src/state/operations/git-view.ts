@@ -2,7 +2,10 @@
 // A Git source as the API and `attention` show it. Pure.
 
 import { type GitCommit, type GitSource, gitHookPath } from '@serai/api';
-import { type GitSourceRow, gitOverride, ingressSettingsRow, type StateReader } from '#state';
+import type { StateReader } from '../reader.ts';
+import type { GitSourceRow } from '../tables/apply-rows.ts';
+import { gitOverride } from './git-commits.ts';
+import { ingressSettingsRow } from './ingress.ts';
 
 /** Returns the commit whose problem a source has. An earlier failure counts until a later commit has a result. */
 export function troubledCommit({ Commits }: GitSourceRow): GitCommit | undefined {

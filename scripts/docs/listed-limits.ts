@@ -64,7 +64,6 @@ export const listedLimits: Readonly<Record<string, readonly string[]>> = {
     'maxDockerfileBytes',
     'maxBuildsAtOnce',
     'maxBuildLogMb',
-    'maxBuildCacheAgeMs',
     'buildDiskReserveLimit',
     'buildPlacementTimeoutMs',
     'maxKeptExportBytes',

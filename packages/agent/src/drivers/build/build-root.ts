@@ -22,23 +22,26 @@ const hostPaths = ['/bin', '/lib', '/lib64', '/sbin', '/usr', '/etc/ssl/certs', 
 export const buildEnv = {
   PATH: '/usr/local/bin:/usr/bin:/bin:/usr/sbin:/sbin',
   HOME: '/tmp',
+  // The directories of `RUN --mount=type=cache` are below it.
+  TMPDIR: '/cache/tmp',
   BUILDAH_ISOLATION: 'chroot',
   _CONTAINERS_USERNS_CONFIGURED: 'done',
-  _CONTAINERS_ROOTLESS_UID: '1',
   XDG_RUNTIME_DIR: '/run',
   CONTAINERS_STORAGE_CONF: '/etc/containers/storage.conf',
 };
 
 /**
  * Returns the script of a build. An OCI layout gets only the layers that it lacks, but drops Docker's additions to the
- * configuration, such as `HEALTHCHECK`. The script then waits, so that the image can be read.
+ * configuration, such as `HEALTHCHECK`. Only `commit` writes it uncompressed. The script then waits, so that the image can be read.
  */
 export const buildScript = ({ hasOldCache, timeoutMs }: { hasOldCache: boolean; timeoutMs: number }): string => `
 cd /input && {
+  rm -f /image/index.json && mkdir -p $TMPDIR &&
+  find $TMPDIR -mindepth 1 -maxdepth 1 ! -name 'buildah-cache*' -exec rm -rf {} + &&
   xargs -0 -a ${buildInputs.flags} sh -c 'exec buildah build --layers --force-rm --format=docker --identity-label=false \\
     --cap-drop=all --cap-add=chown,dac_override,fowner,fsetid,kill,setfcap,setgid,setpcap,setuid,net_bind_service \\
     --iidfile=/tmp/id --file=/input/${buildInputs.dockerfile} --ignorefile=/input/${buildInputs.ignore} "$@" ${buildInputs.context}' sh &&
-  buildah push --quiet --disable-compression "$(cat /tmp/id)" oci:/image:last &&
+  buildah commit --quiet --rm --disable-compression "$(buildah from --pull-never "$(cat /tmp/id)")" oci:/image:last >/dev/null &&
   buildah inspect --type=image --format='{{.Config}}' "$(cat /tmp/id)" >/image/config.json
 } >&2 || exit ${hasOldCache ? failedOnOldCacheCode : 1}
 echo built
@@ -51,7 +54,7 @@ function configuration(insecureRegistries: readonly string[]): Record<string, st
     'containers/policy.json': '{"default":[{"type":"insecureAcceptAnything"}]}',
     'containers/registries.conf': `unqualified-search-registries = ["docker.io"]\n${insecure.join('')}`,
     'containers/storage.conf':
-      '[storage]\ndriver = "overlay"\ngraphroot = "/cache/storage"\nrootless_storage_path = "/cache/storage"\nrunroot = "/run/storage"\n',
+      '[storage]\ndriver = "overlay"\ngraphroot = "/cache/storage"\nrunroot = "/run/storage"\n',
   };
 }
 

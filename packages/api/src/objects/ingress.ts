@@ -127,6 +127,8 @@ export const IngressSettings = struct('IngressSettings', {
   /** The host name under which the web UI is published, or '', and the client networks that may reach it. */
   UIHost: str,
   UIAllow: list(str),
+  /** The host name under which the webhooks of Git sources are published. */
+  WebhookHost: opt(str),
   /** The namespace that each domain, or `tcp:<port>`, is reserved for. */
   Reservations: map(str),
   /** Whether jobs may use only reserved domains. */
@@ -170,6 +172,7 @@ export const IngressSettingsChange = struct('IngressSettingsChange', {
   UIHost: opt(ptr(str)),
   /** Networks, separated by commas. */
   UIAllow: opt(ptr(str)),
+  WebhookHost: opt(ptr(str)),
   /** Merged into the reservations. The namespace '' removes one. */
   Reservations: opt(map(str)),
   RequireReservation: opt(ptr(bool)),

@@ -15,6 +15,8 @@ export interface ApplyContext extends JobContext, VolumeContext {
   readonly readGitSource?: ReadGitSource | undefined;
   /** Has the leader fetch and apply a Git source now. */
   readonly syncGitSource: (name: string, signal: AbortSignal) => Promise<void>;
+  /** Has the leader sync a Git source soon, without waiting for it. */
+  readonly requestGitSync: (name: string) => void;
   /** Stops the build that the leader runs for a Git source, if any. */
   readonly stopGitBuild: (name: string) => Promise<void>;
 }

@@ -9,6 +9,7 @@ import { openGitSecrets } from '../keyring/git-secrets.ts';
 import type { ApplyContext, CommitObjects, ComposeCheckout, ReadGitSource } from './context.ts';
 import { GitReleases } from './git-releases.ts';
 import { namesCompose, requireProtectedPassword } from './git-settings.ts';
+import { SyncRequests } from './git-sync-requests.ts';
 
 /** Maximum number of Git sources that are synced at once. */
 const maxConcurrentSyncs = 4;
@@ -36,6 +37,7 @@ export class GitSourceSync {
   readonly #context: ApplyContext;
   readonly #running = new KeyedSemaphore({ total: maxConcurrentSyncs, perKey: 1 });
   readonly #progress = new Map<string, SourceProgress>();
+  #requests: SyncRequests | undefined;
 
   constructor(context: ApplyContext) {
     this.#context = context;
@@ -48,6 +50,7 @@ export class GitSourceSync {
     const state = store.snapshot();
     for (const name of this.#progress.keys()) if (!state.get('gitSources', name)) this.#progress.delete(name);
     this.releases.tick(tasks);
+    if (this.#requests?.term !== tasks) this.#requests = new SyncRequests(tasks, clock, this);
     let restMs = Number.POSITIVE_INFINITY;
     for (const source of state.list('gitSources')) {
       const progress = this.#progressOf(source);
@@ -68,9 +71,15 @@ export class GitSourceSync {
     return restMs;
   }
 
+  /** Starts a sync that begins after this call, unless one already waits to begin. */
+  request(name: string): void {
+    this.#requests?.add(name);
+  }
+
   /** Fetches and applies a source, after any sync of it that is in progress, and stores the result. */
-  sync(name: string, signal: AbortSignal): Promise<void> {
+  sync(name: string, signal: AbortSignal, onStart?: () => void): Promise<void> {
     return this.#running.for(name).run(signal, async () => {
+      onStart?.();
       const source = this.#context.store.snapshot().get('gitSources', name);
       if (!source || source.Paused) return;
       this.releases.postpone(name);

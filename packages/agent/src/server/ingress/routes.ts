@@ -6,6 +6,7 @@ import type { IngressBackend, IngressPolicy, IngressRoute, Job } from '@serai/ap
 import {
   allRoutesOfJob,
   type DeclaredIngressRoute,
+  gitHookRoutes,
   guardMiddlewaresOf,
   hasItemOptions,
   type IngressScope,
@@ -184,7 +185,12 @@ function withOperatorRoutes(
   watch: WatchSet,
 ): IngressRoute[] {
   const settings = ingressSettingsRow(state).Settings;
-  const routes = [...webUiRoutes(settings), ...ingressDefinitions(settings).routes, ...ofJobs];
+  const routes = [
+    ...webUiRoutes(settings),
+    ...gitHookRoutes(settings),
+    ...ingressDefinitions(settings).routes,
+    ...ofJobs,
+  ];
   return routes.map(ingressRouteResolver(ingressScope(state, routes, watch)));
 }
 

@@ -89,6 +89,11 @@ function checkAcme({
   }
 }
 
+function checkOwnHost(host: string | null | undefined, what: string): void {
+  if (host && (!isIngressHost(host) || host.startsWith('*')))
+    reject(`${JSON.stringify(host)} can't be ${what}: pass a DNS name in lowercase`);
+}
+
 function networksOf(list: string): string[] {
   const networks = list
     .split(',')
@@ -130,8 +135,8 @@ export async function configureIngress(
 ): Promise<number> {
   const { writes, keyring, store } = context;
   checkAcme(change);
-  if (change.UIHost && (!isIngressHost(change.UIHost) || change.UIHost.startsWith('*')))
-    reject(`${JSON.stringify(change.UIHost)} can't be the web UI's host: pass a DNS name in lowercase`);
+  checkOwnHost(change.UIHost, "the web UI's host");
+  checkOwnHost(change.WebhookHost, 'the host of Git webhooks');
   await keyring.settled();
   const routing = routingSettingsOf(change);
   const challenges = await changedChallengeSettings(context, change, signal);

@@ -13,6 +13,8 @@ const Secrets = struct('GitSourceSecrets', {
   Seed: str,
   /** The values of a Compose project that were set before it existed, until a release has stored them. */
   Values: opt(map(str)),
+  /** The secret of its webhook, while that is on. */
+  Webhook: opt(str),
 });
 
 /** Encrypts a Git source's credentials and ACL token for its row. */

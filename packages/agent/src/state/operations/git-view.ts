@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 // A Git source as the API and `attention` show it. Pure.
 
-import type { GitCommit, GitSource } from '@serai/api';
+import { type GitCommit, type GitSource, gitHookPath } from '@serai/api';
 import type { StateReader } from '../reader.ts';
 import type { GitSourceRow } from '../tables/apply-rows.ts';
 import { gitOverride } from './git-commits.ts';
+import { ingressSettingsRow } from './ingress.ts';
 
 /** Returns the commit whose problem a source has. An earlier failure counts until a later commit has a result. */
 export function troubledCommit({ Commits }: GitSourceRow): GitCommit | undefined {
@@ -27,9 +28,16 @@ export function unblockCommand(source: GitSourceRow, commit: GitCommit): string 
     : acceptCommand(source, commit);
 }
 
+/** Returns the URL of a source's webhook, or '' if the ingress has no host for webhooks. */
+export function gitWebhookUrl(state: StateReader, name: string): string {
+  const { WebhookHost } = ingressSettingsRow(state).Settings;
+  return WebhookHost ? `https://${WebhookHost}${gitHookPath}/${name}` : '';
+}
+
 /** Returns a source without its credentials. For a Compose project, `Error` and `Held` come from its commits. */
 export function gitSourceView(state: StateReader, row: GitSourceRow, withLogs = false): GitSource {
-  const { Sealed: _sealed, KnownRelease: _known, ...source } = row;
+  const { Sealed: _sealed, KnownRelease: _known, ...stored } = row;
+  const source = row.Webhook ? { ...stored, WebhookURL: gitWebhookUrl(state, row.Name) } : stored;
   const [newest] = row.Commits ?? [];
   if (!newest) return source;
 

@@ -12,6 +12,14 @@ import { dataFlags, printData, schemaOf } from '../../output/data.ts';
 import { formatAge } from '../../output/format.ts';
 import { formatKeyValue, formatList } from '../../output/ui.ts';
 import { commitTable, composeRows, followCommit, printCommitLog } from './git-commits.ts';
+import {
+  rotateWebhookFlag,
+  setWebhook,
+  type WebhookChange,
+  webhookChange,
+  webhookFlag,
+  webhookText,
+} from './git-webhook.ts';
 
 /** Maximum size in bytes of a file with a Git source's keys or password. */
 const maxKeyFileBytes = 65_536;
@@ -153,11 +161,14 @@ function nameOf(args: readonly string[]): { params: { name: string } } {
 
 async function save(
   context: CommandContext,
-  { client }: Api,
+  api: Api,
   input: { params: { name: string }; body: GitSourceSpec },
+  webhook: WebhookChange | undefined,
 ): Promise<number> {
+  const { client } = api;
   await client.value(routes.gitSources.put, input);
   context.ui.output(`Saved Git source "${input.params.name}"`);
+  if (webhook) await setWebhook(context, api, { params: input.params, body: webhook });
   return input.body.Paused ? 0 : await syncAndShow(context, client, { params: input.params });
 }
 
@@ -199,6 +210,7 @@ function show({ ui, clock }: CommandContext, source: GitSource): number {
       ['Interval', `${source.Interval / 1e9}s`],
       ...(source.Commits?.length ? composeRows(source) : [['Prune', String(source.Prune)] as const]),
       ['Permissions', source.Policies?.join(', ') || 'management'],
+      ['Webhook', webhookText(source)],
       ['Signed Only', String(source.Signers !== '')],
       ['Applied Commit', `${short(source.AppliedCommit)}${age}`],
       ['Status', stateOf(source)],
@@ -224,34 +236,38 @@ A directory with a Compose file and no job files is released as "compose up" doe
 directory if the source has one of the Compose flags.
 
 Credentials are stored encrypted and never shown again. The exit code is that of "git sync"; the source is kept if its first sync fails.`,
-  flags: settingFlags,
+  flags: { ...settingFlags, ...webhookFlag },
   usesApi: true,
   flagsAnywhere: true,
   run: async (context, flags, args) => {
     const named = nameOf(args);
     const api = connect(context, flags);
     const body = make(GitSourceSpec, { Namespace: api.namespace, ...(await givenSettings(context, flags)) });
-    return save(context, api, { ...named, body });
+    return save(context, api, { ...named, body }, webhookChange(flags));
   },
 });
 
 /** The `serai git update` command. */
 export const update = defineCommand({
   usage: 'git update [options] <name>',
-  help: 'Changes the given settings of a Git source and syncs it. A new -url discards its password and SSH key.',
-  flags: settingFlags,
+  help: 'Changes the given settings of a Git source and syncs it. A new -url discards its password and SSH key. A change of only its webhook causes no sync.',
+  flags: { ...settingFlags, ...webhookFlag, ...rotateWebhookFlag },
   usesApi: true,
   flagsAnywhere: true,
   run: async (context, flags, args) => {
     const named = nameOf(args);
     const api = connect(context, flags);
     const before = await api.client.value(routes.gitSources.get, named);
+    const given = await givenSettings(context, flags, before);
+    const webhook = webhookChange(flags, flags.bool('rotate-webhook'), before);
+    if (webhook && Object.keys(given).every((field) => field === 'Namespace')) {
+      await setWebhook(context, api, { ...named, body: webhook });
+      return 0;
+    }
+
     const blank = make(GitSourceSpec, {});
     const kept = Object.fromEntries(Object.entries(before).filter(([field]) => field in blank));
-    return save(context, api, {
-      ...named,
-      body: { ...blank, ...kept, ...(await givenSettings(context, flags, before)) },
-    });
+    return save(context, api, { ...named, body: { ...blank, ...kept, ...given } }, webhook);
   },
 });
 

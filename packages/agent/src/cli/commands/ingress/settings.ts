@@ -35,6 +35,7 @@ async function changeOf(
     | 'eab-key-file'
     | 'ui-host'
     | 'ui-allow'
+    | 'webhook-host'
     | 'nodes'
     | 'admit'
     | 'require-reservation'
@@ -65,6 +66,7 @@ async function changeOf(
     ...(flags.has('challenges') && { ACMEChallenges: flags.text('challenges') }),
     ...(flags.has('ui-host') && { UIHost: flags.text('ui-host').toLowerCase() }),
     ...(flags.has('ui-allow') && { UIAllow: flags.text('ui-allow') }),
+    ...(flags.has('webhook-host') && { WebhookHost: flags.text('webhook-host').toLowerCase() }),
     ...(flags.has('nodes') && { Nodes: flags.text('nodes') }),
     ...(flags.has('admit') && { AdmitNode: flags.text('admit') }),
     ...(flags.has('require-reservation') && { RequireReservation: flags.bool('require-reservation') }),
@@ -85,6 +87,7 @@ function formatSettings(settings: IngressSettings): string {
     ['Challenges', settings.ACMEChallenges?.join(', ') || 'automatic'],
     ['Web UI host', settings.UIHost || 'none'],
     ['Web UI networks', settings.UIAllow?.join(', ') || 'any'],
+    ['Webhook host', settings.WebhookHost || 'none'],
     ['Nodes', settings.Nodes?.join(', ') || 'only servers'],
     ['Require reservation', String(settings.RequireReservation)],
     ['Allow static ports', String(settings.AllowStaticPorts)],
@@ -154,6 +157,11 @@ their values, and an empty value clears one. Setting -acme accepts that CA's ter
       kind: 'text',
       hint: 'name',
       help: 'Publish the web UI and its token-protected API under this name, on ingress nodes that have ui.address.',
+    },
+    'webhook-host': {
+      kind: 'text',
+      hint: 'name',
+      help: 'Publish only the webhooks of Git sources under this name, on ingress nodes that have ui.address.',
     },
     'ui-allow': {
       kind: 'text',

@@ -58,8 +58,9 @@ export function buildJob({ id, namespace, node, inputs, emptiesCache }: BuildJob
 
 /** What buildah prints for a mistake in the project or a registry's error, which an empty cache would not fix. */
 const ownMistake =
-  /building at STEP .*: exit status|checking on sources under|Unknown instruction|no FROM statement|The target .* was not found|pinging container registry|reading manifest/i;
-const fullDisk = /no space left on device|enough free space|ENOSPC/i;
+  /": exit status \d|checking on sources under|Unknown instruction|no FROM statement|The target .* was not found|pinging container registry|reading manifest/i;
+/** If a layer does not fit, buildah reports only its closed pipe. */
+const fullDisk = /no space left on device|enough free space|ENOSPC|to file: io: read\/write on closed pipe/i;
 
 /** Explains why a build's allocation has ended without an image. `log` is the end of its output. */
 export function buildFailure(

@@ -266,7 +266,7 @@ const openToBrowsers: Readonly<Record<string, RegExp>> = {
   'login.jwt': /^4\d\d /,
   'login.oidc-auth-url': /^4\d\d /,
   'login.oidc-complete-auth': /^4\d\d /,
-  'git-source.hook': /^401 the request does not prove a webhook's secret$/,
+  'git-source.hook': /^40[13] /,
 };
 
 /** Routes that don't validate a token, and return only health and addresses. */

@@ -4,6 +4,7 @@
 import { buffer } from 'node:stream/consumers';
 import { GitSource_Hook, type routes } from '@serai/api';
 import { AppError } from '#base';
+import { hasReason } from '#rpc';
 import type { HandlersOf } from '../request/call.ts';
 import { ConcurrencyLimiter } from '../request/rates.ts';
 import { empty } from '../response/outcome.ts';
@@ -27,19 +28,12 @@ export const gitSourceHandlers: HandlersOf<typeof routes.gitSources> = {
         Timestamp: header('webhook-timestamp'),
         Signatures: header('webhook-signature'),
       };
-      // The sender is unknown, so it chooses no region, and no token of its own counts.
-      const args = {
-        ...call.write(),
-        Region: call.agentRegion,
-        AuthToken: '',
-        Name: call.params.name,
-        Delivery,
-      };
+      const args = { ...call.write(), Name: call.params.name, Delivery };
       await call.services.rpc.call(GitSource_Hook, args, { signal: call.signal });
       return empty();
     } catch (error) {
       // Only the secret authenticates a forge, and no permission would help it.
-      if (AppError.from(error).code !== 'denied') throw error;
+      if (!hasReason(error, 'rule-refused')) throw error;
       throw new AppError('unauthenticated', "the request does not prove a webhook's secret", { status: 401 });
     } finally {
       receiving.leave('write');

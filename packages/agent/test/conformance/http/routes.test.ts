@@ -80,6 +80,7 @@ const valid: Readonly<Record<string, { readonly query?: string; readonly body?: 
   'ingress.put-certificate': { body: { CertificatePEM: 'x', KeyPEM: 'x' } },
   'apply.run': { body: { Source: 'x1' } },
   'git-source.put': { body: { URL: 'https://example.com/x.git' } },
+  'git-source.set-webhook': { body: { Enabled: true } },
   'backup.setup': { body: { KeepLast: 3 } },
   'backup.run': { body: { VolumeIDs: [] } },
   'backup.verify': { body: { VolumeIDs: [] } },

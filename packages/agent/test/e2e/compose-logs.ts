@@ -7,8 +7,9 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { ComposeMachine } from './stage/compose-machine.ts';
 import { eventually, waitTimeoutMs } from './stage/program.ts';
-import { desktop, hasBrowser, phone, TestBrowser } from './ui/browser.ts';
+import { desktop, hasBrowser, phone } from './ui/browser.ts';
 import { signedInContext } from './ui/fixture.ts';
+import { startTunneledBrowser } from './ui/tunneled-browser.ts';
 
 const machine = await ComposeMachine.start({ isDefault: true });
 after(() => machine.stop());
@@ -74,7 +75,7 @@ test("a crash's issue leads to its last lines, and the app's page searches all l
   assert.match(await machine.ok(command, deployer), /idle\n.*panic: out of range\n/);
 
   if (!hasBrowser) return t.skip('the rest needs Chromium');
-  await using browser = await TestBrowser.start('https://127.0.0.1:4649');
+  await using browser = await startTunneledBrowser(t, machine.directory);
   const page = await (await signedInContext({ browser }, deployer.env['NOMAD_TOKEN'] ?? '')).newPage();
   page.setDefaultTimeout(waitTimeoutMs);
   const review = async (name: string): Promise<void> => {

@@ -4,15 +4,16 @@
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { get } from 'node:http';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import type { Page } from 'playwright-core';
 import { ComposeMachine } from './stage/compose-machine.ts';
 import { eventually, waitTimeoutMs } from './stage/program.ts';
-import { desktop, hasBrowser, phone, TestBrowser } from './ui/browser.ts';
+import { desktop, hasBrowser, phone, type TestBrowser } from './ui/browser.ts';
 import { assertAccessible, replaceText, signedInContext, visit } from './ui/fixture.ts';
+import { startTunneledBrowser } from './ui/tunneled-browser.ts';
 
 const compose = (migration: string): string => `name: shop
 services:
@@ -115,9 +116,6 @@ async function inviteViewer(machine: ComposeMachine, browser: TestBrowser): Prom
 }
 
 test("a deployer's app in the web UI", { skip: !hasBrowser && 'Chromium is missing' }, async (t) => {
-  // Chromium cancels its requests whenever the host gains an address, such as the link-local one of a container's veth.
-  const addressMode = '/proc/sys/net/ipv6/conf/default/addr_gen_mode';
-  if (existsSync(addressMode)) writeFileSync(addressMode, '1');
   const machine = await ComposeMachine.start({ isDefault: true });
   t.after(() => machine.stop());
   await machine.ok('namespace apply dev');
@@ -125,7 +123,7 @@ test("a deployer's app in the web UI", { skip: !hasBrowser && 'Chromium is missi
   const env = await accept(machine, 'dev', await machine.ok('context invite -deployer=dev dev'));
   const tenant = { cwd: join(machine.directory, 'shop'), env };
   mkdirSync(tenant.cwd);
-  await using browser = await TestBrowser.start('https://127.0.0.1:4649');
+  await using browser = await startTunneledBrowser(t, machine.directory);
   const page = await (await signedInContext({ browser }, tokenOf(env.SERAI_CONTEXT))).newPage();
   page.setDefaultTimeout(waitTimeoutMs);
   const main = page.getByRole('main');

@@ -29,9 +29,9 @@ export class TestBrowser {
   }
 
   /** Launches the browser for the agent at this origin. */
-  static async start(origin: string): Promise<TestBrowser> {
+  static async start(origin: string, executablePath = chromiumPath): Promise<TestBrowser> {
     const browser = await chromium.launch({
-      executablePath: chromiumPath,
+      executablePath,
       // Keep Chromium from contacting its vendor's services.
       args: [
         '--no-sandbox',

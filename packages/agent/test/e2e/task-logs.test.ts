@@ -65,7 +65,7 @@ test('logs outlive their allocation and job, and only their own namespace can se
     assert.deepEqual(texts, ['hello', 'Failure', '2001']);
     const cut = await run(`job logs -namespace=${namespace} -bytes=30 report`);
     assert.deepEqual(cut.stdout.match(/(?<=\| )\w+/g), ['Failure', '2001']);
-    assert.match(cut.stderr, /Older lines are left out/);
+    assert.match(cut.stderr, /Older lines of std(out|err) are left out/);
     await ok(`job stop -purge -detach -namespace=${namespace} report`);
   }
   await until('garbage collection', async () => {

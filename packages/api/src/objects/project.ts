@@ -127,6 +127,8 @@ export const ProjectItem = struct('ProjectItem', {
   IsEdited: bool,
   /** Whether it stands for an argument or a label that no name in `.env` is known to have filled. */
   IsLiteralWord: opt(bool),
+  /** Changes with its value, but tells nothing about it. */
+  Revision: opt(str),
 });
 export interface ProjectItem extends Static<typeof ProjectItem> {}
 
@@ -145,6 +147,8 @@ export const ProjectEnvName = struct('ProjectEnvName', {
   IsBinary: bool,
   /** Whether `.env` can hold it, unlike a secret file or a literal of the Compose file. */
   IsVariable: opt(bool),
+  /** Changes when it is set or unset, but tells nothing about its value. */
+  Revision: opt(str),
   /** Where its value is in the items of the variable. Empty unless the caller may read those. */
   Places: list(struct('ValuePlace', { Key: str, Start: uint, End: uint })),
 });
@@ -190,6 +194,8 @@ export interface ProjectStub extends Static<typeof ProjectStub> {}
 /** A Compose project. */
 export const Project = struct('Project', {
   ...summary,
+  /** Whether it is down, and only `compose up` can start it again. */
+  NeedsUp: opt(bool),
   /** The newest first. */
   Releases: list(ProjectRelease),
   Volumes: list(ProjectVolume),

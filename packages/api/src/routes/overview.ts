@@ -180,8 +180,8 @@ export const overviewRoutes = routeGroup('overview', {
       follow: flag,
       /** Selects several tasks, if `task` is empty. */
       tasks: texts,
-      /** Further jobs of the namespace whose logs are merged in, such as runs of scheduled services. */
-      run: texts,
+      /** Adds the last run of each scheduled service of a Compose project, and with `follow` the later ones. */
+      scheduled: flag,
       bytes: wholeOr(20_000),
       /** Number of lines from the end of each task's output. */
       tail: whole,

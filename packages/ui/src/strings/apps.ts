@@ -37,6 +37,7 @@ export const appStrings = {
   notRunning: 'No instance is running.',
   start: 'Start',
   startService: (service: string): string => `Start ${service}`,
+  needsUp: 'Its data is in Docker volumes or host paths: start it with compose up',
   starting: (name: string): string => `Starting ${name}`,
   restart: 'Restart',
   restartService: (service: string): string => `Restart ${service}`,
@@ -122,7 +123,8 @@ export const environmentStrings = {
   resetTitle: (name: string, app: string): string => `Reset ${name} of ${app}?`,
   resetHint: 'It returns to the value of your files in the last release.',
   resetAction: 'Reset and roll out',
-  copied: (problem: string): string => `${problem}. Change that first, or confirm that it is unrelated.`,
+  together: 'Change in the same rollout',
+  noOther: 'Add another name…',
   unrelated: 'The other value is unrelated, and stays as it is',
   newValue: 'New value',
   impact: (services: string): string =>

@@ -11,7 +11,7 @@ export const logStrings = {
     `Recent output of ${task === '' ? '' : `task ${task} of `}${allocation}`,
   of: (job: string): string => `Logs of ${job}`,
   find: 'Find in logs',
-  findHint: 'Text, or /pattern/',
+  findHint: 'Text, or /pattern/ for loaded lines',
   mode: 'Matching lines',
   modes: {
     all: 'Search all retained logs',
@@ -23,6 +23,7 @@ export const logStrings = {
   previous: 'Previous match',
   noMatches: 'No matches in the loaded lines',
   cut: 'Older lines are not loaded.',
+  startsHere: (stream: string): string => `earlier ${stream} is not loaded`,
   loadAll: 'Load all',
   wrap: 'Wrap lines',
   timestamps: 'Timestamps',

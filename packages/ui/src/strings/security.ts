@@ -307,6 +307,8 @@ export const variableStrings = {
   value: 'Value',
   add: 'Add a value',
   remove: 'Remove',
+  unlisted:
+    'Your token can’t list this variable. Showing its values tells whether it exists, and is recorded in the audit log.',
   hidden: 'Values are hidden. Revealing them is recorded in the audit log.',
   show: 'Show values',
   hide: 'Hide values',

@@ -33,7 +33,7 @@ test('a task on a removed node is reported once, with the name of the node', asy
       `${JSON.stringify({ Alloc: 'aa', Task: 'db', Node: 'm1', Stream, Error: 'Unknown node "c6"' })}\n`,
   );
   await printJobLogs({ ui, signal: new AbortController().signal }, Readable.from(lines), { json: false });
-  assert.equal(ui.out, 'aa db | (log ended: its node m1 is no longer in the cluster)\n');
+  assert.deepEqual([ui.out, ui.err], ['', 'aa db | (log ended: its node m1 is no longer in the cluster)\n']);
 });
 
 test('a second gap in a log is reported like the first', async () => {
@@ -43,5 +43,14 @@ test('a second gap in a log is reported like the first', async () => {
     (each) => `${JSON.stringify({ Alloc: 'aa', Task: 'db', ...each })}\n`,
   );
   await printJobLogs({ ui, signal: new AbortController().signal }, Readable.from(lines), { json: false });
-  assert.equal(ui.out.match(/lines are missing/g)?.length, 2);
+  assert.equal(ui.err.match(/lines are missing/g)?.length, 2);
+});
+
+test('each log whose older lines are left out is named where it starts', async () => {
+  const ui = new FakeTerminal();
+  const lines = ['aa', 'bb'].map(
+    (Alloc) => `${JSON.stringify({ Alloc, Task: 'db', Stream: 'stdout', Text: 'first', IsCut: true })}\n`,
+  );
+  await printJobLogs({ ui, signal: new AbortController().signal }, Readable.from(lines), { json: false });
+  assert.match(ui.err, /^aa db \| \(Older lines of stdout .*\nbb db \| \(Older lines of stdout /);
 });

@@ -18,7 +18,7 @@ export const jobLogFlags = {
 
 /**
  * Prints the response of `/v1/job/:id/logs`, each line with its allocation and task. `tasks` limits it to those.
- * Returns the number of lines that tasks wrote.
+ * Notices go to standard error, so that a pipe can't drop them. Returns the number of lines that tasks wrote.
  * @throws AppError `denied` if the token may not read a log
  */
 export async function printJobLogs(
@@ -36,7 +36,6 @@ export async function printJobLogs(
 ): Promise<number> {
   let rest = '';
   let printed = 0;
-  let isCut = false;
   const reported = new Set<string>();
   for await (const text of untilInterrupted(chunks, signal)) {
     const lines = (rest + text).split('\n');
@@ -47,13 +46,17 @@ export async function printJobLogs(
       if (found.Error) {
         const notice = formatJobLogLine(ui, { ...found, Error: await explainEnd(found) });
         // A task's stdout and stderr usually end for the same reason.
-        if (json || !reported.has(notice)) ui.output(json ? line : notice);
+        if (json) ui.output(line);
+        else if (!reported.has(notice)) ui.warn(notice);
         reported.add(notice);
         continue;
       }
       reported.clear();
-      if (found.IsCut && !isCut) ui.warn('Older lines are left out. To print them, raise -bytes.');
-      isCut ||= found.IsCut === true;
+      // Each log is cut by its own size, so its gap can lie between the lines of others.
+      if (found.IsCut) {
+        const Text = `(Older lines of ${found.Stream} are left out. To print them, raise -bytes.)`;
+        ui.warn(formatJobLogLine(ui, { ...found, Text }));
+      }
       ui.output(json ? line : format(found));
       printed += 1;
     }

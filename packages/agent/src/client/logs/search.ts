@@ -113,6 +113,11 @@ interface Source {
   readonly of: Omit<LogSearchLine, 'Time' | 'Text' | 'Cursor'>;
 }
 
+const colorSequence = new RegExp(`${'\u001b'}\\[[0-?]*[ -/]*[@-~]`, 'g');
+
+/** Returns text as people read it: without colors, and in any case. */
+const searchable = (text: string): string => text.replace(colorSequence, '').toLowerCase();
+
 /** Adds a stream's matches to a search. Before each chunk, it yields the cursor of the chunk's end. */
 async function* searchStream(search: LogSearch, { logs, stream, of }: Source): AsyncGenerator<string> {
   const { query, found } = search;
@@ -144,14 +149,14 @@ async function* searchStream(search: LogSearch, { logs, stream, of }: Source): A
       yield formatLogCursor({ timeUs, streamId, fileIndex: file.index, offset: from + bytes.length });
       const sinceUs = oldestWantedMs(search) * 1_000;
       if (timeUs < sinceUs) return;
-      if (!bytes.toString().toLowerCase().includes(wanted)) continue;
+      if (!searchable(bytes.toString()).includes(wanted)) continue;
       const times = await lineTimes.of(chunk);
       const lines: LogSearchLine[] = [];
       for (const { start, end } of linesBackward(bytes)) {
         timeUs = Math.min(timeUs, logTimeAt(times, from + start) ?? 0);
         if (timeUs < sinceUs || lines.length > query.Limit) break;
         const Text = bytes.toString('utf8', start, end).replace(/\r$/, '');
-        if (timeUs > untilUs || !Text.toLowerCase().includes(wanted)) continue;
+        if (timeUs > untilUs || !searchable(Text).includes(wanted)) continue;
         const Cursor = formatLogCursor({ timeUs, streamId, fileIndex: file.index, offset: from + start });
         if (!before || Cursor < query.Cursor)
           lines.push({ ...of, Time: new Date(timeUs / 1_000).toISOString(), Text, Cursor });

@@ -133,6 +133,13 @@ test('lines are found by time and text, before and after their allocation is col
   }
 });
 
+test('a search finds text whose color changes', async (t) => {
+  const { add, texts } = setUp(t);
+  const line = '\u001b[1;31mERROR\u001b[0m db refused';
+  await add().write(`${line}\n`, 1);
+  assert.deepEqual([await texts({ Text: 'error db' }), await texts({ Text: '31m' })], [[line], []]);
+});
+
 test('a search includes launched jobs, but no other namespace, deleted namespace or linked file', async (t) => {
   const { stateDir, add, texts } = setUp(t);
   const own = add({ JobID: 'web/periodic-1', Job: mockJob({ ParentID: 'web' }) });

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
-import { FileSystem_Logs } from '@serai/api';
+import { FileSystem_Logs, Project_Get } from '@serai/api';
 import { AppError } from '#base';
 import { VirtualClock } from '#testing';
 import { jobLogs } from './job-logs.ts';
@@ -51,6 +51,41 @@ test('streams that have ended make room for new allocations, but not for older o
 
 test('at most 200 streams are open at a time', async () => {
   assert.equal((await followed([range(200), range(202)], { ends: false })).length, 200);
+});
+
+test("a project's followed logs include each later run of a scheduled service, and stop watching ended ones", async () => {
+  const clock = new VirtualClock();
+  const opened: string[] = [];
+  const watched: string[] = [];
+  let run = 'shop/scheduled-1';
+  const rpc = {
+    call: async (method: unknown, { JobID, MinQueryIndex }: { JobID: string; MinQueryIndex: number }) => {
+      if (method === Project_Get)
+        return { Project: { Services: [{ Schedule: { LastRun: { JobID: run } } }] } };
+      watched.push(JobID);
+      if (MinQueryIndex > 0) await clock.sleep(1_000);
+      const TaskStates = { task: { StartedAt: '2026-01-01T00:00:00Z' } };
+      return { Index: 1, Allocations: [{ ID: JobID, JobID, ClientStatus: 'complete', TaskStates }] };
+    },
+    stream: async (_method: unknown, { AllocID }: { readonly AllocID: string }) => {
+      opened.push(AllocID);
+      throw new Error('the stream has ended');
+    },
+  };
+  const call = {
+    query: { type: 'stdout', follow: true, ended: true, scheduled: true, alloc: ['other'] },
+    params: { id: 'shop' },
+    signal: new AbortController().signal,
+    read: () => ({}),
+    services: { clock, rpc },
+  };
+  await jobLogs(call as never, FileSystem_Logs);
+  run = 'shop/scheduled-2';
+  await clock.advance(10_000);
+  assert.deepEqual(opened, ['shop/scheduled-1', 'shop/scheduled-2']);
+  watched.length = 0;
+  await clock.advance(5_000);
+  assert.deepEqual(new Set(watched), new Set(['shop', 'shop/scheduled-2']));
 });
 
 test("lines from Nomad's clients, which have no times, are in the order of their tasks, and those of the running one come last", async () => {

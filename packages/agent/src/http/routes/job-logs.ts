@@ -8,6 +8,7 @@ import {
   Job_Allocations,
   type JobLogLine,
   logInterruptedPrefix,
+  Project_Get,
   type routes,
   type TaskState,
   TimedLogFrame,
@@ -25,33 +26,47 @@ import type { Outcome } from '../response/outcome.ts';
 
 /** Maximum number of task log streams merged for one job at a time, running allocations first. A notice counts the rest. */
 const maxSources = 200;
-/** Maximum number of other jobs whose logs are merged with a job's. More are rejected. */
-const maxMergedRuns = 200;
+/** Interval in milliseconds at which followed logs look for new runs of scheduled services. */
+const runsPollMs = 5_000;
 
 type LogsCall = Call<typeof routes.overview.logs>;
 
 /** Handles a request for a job's merged logs, and responds with a stream of JSON lines. */
 export async function jobLogs(call: LogsCall, method: typeof FileSystem_Logs): Promise<Outcome> {
-  const { type = '', follow, run = [], tail = -1 } = call.query;
+  const { type = '', follow, scheduled, tail = -1 } = call.query;
   const { clock } = call.services;
   if (!['', 'stdout', 'stderr'].includes(type))
     throw new AppError('invalid', 'type must be stdout or stderr');
-  if (run.length > maxMergedRuns) throw new AppError('invalid', `run may name at most ${maxMergedRuns} jobs`);
   const range = { Tail: tail, ...logPeriodOf(call.query, clock.nowMs()) };
   const ended = new AbortController();
   const signal = AbortSignal.any([call.signal, ended.signal]);
   const log = new JobLog(clock, signal);
   const reading = { call, method, signal, range, log, streams: { open: 0 } };
-  const jobs = [...new Set([call.params.id, ...run])].map((id) => new JobSources(reading, id));
   let failure: AppError | undefined;
+  const jobs = new Map<string, JobSources>();
+  const fail = (error: unknown): void => {
+    failure = AppError.from(error);
+    for (const job of jobs.values()) job.stopFollowing();
+  };
+  const add = async (id: string, range = reading.range): Promise<void> => {
+    const job = new JobSources({ ...reading, range }, id);
+    const index = await job.look(0);
+    jobs.set(id, job);
+    const isWanted = (): boolean => jobs.has(id) || job.isLive;
+    if (follow) void watch(reading, (after) => job.look(after), { index, isWanted }).catch(fail);
+  };
+  const addLaterRuns = async (): Promise<number> => {
+    await clock.sleep(runsPollMs, signal);
+    const wanted = [call.params.id, ...(await lastRuns(reading))];
+    for (const id of jobs.keys()) if (!wanted.includes(id)) jobs.delete(id);
+    for (const id of wanted) if (!jobs.has(id)) await add(id, { ...range, Tail: -1 });
+    return 0;
+  };
   try {
-    const indexes = await Promise.all(jobs.map((job) => job.look(0)));
-    if (follow)
-      for (const [at, job] of jobs.entries())
-        void watch(reading, (index) => job.look(index), indexes[at] ?? 0).catch((error: unknown) => {
-          failure = AppError.from(error);
-          for (const each of jobs) each.stopFollowing();
-        });
+    const ids = [call.params.id, ...(scheduled ? await lastRuns(reading) : [])];
+    await Promise.all(ids.map((id) => add(id)));
+    if (scheduled && follow)
+      void watch(reading, addLaterRuns, { index: 0, isWanted: () => !failure }).catch(fail);
   } catch (error) {
     ended.abort();
     throw error;
@@ -77,6 +92,13 @@ interface Reading {
   readonly log: JobLog;
   /** How many streams of all jobs are open. */
   readonly streams: { open: number };
+}
+
+/** Returns the job ID of the last run of each scheduled service of a project. */
+async function lastRuns({ call, signal }: Reading): Promise<string[]> {
+  const args = { ...call.read(), JobID: call.params.id };
+  const { Project } = await call.services.rpc.call(Project_Get, args, { signal });
+  return (Project?.Services ?? []).flatMap(({ Schedule }) => Schedule?.LastRun?.JobID ?? []);
 }
 
 /** Adds the log streams of one job's allocations to the merged log. */
@@ -126,6 +148,10 @@ class JobSources {
     return reply.Index;
   }
 
+  get isLive(): boolean {
+    return this.#live.size > 0;
+  }
+
   stopFollowing(): void {
     this.#live.clear();
   }
@@ -141,9 +167,9 @@ async function* skippedNotice(count: number): AsyncGenerator<LogPiece> {
 async function watch(
   { call, signal }: Reading,
   look: (index: number) => Promise<number>,
-  first: number,
+  { index: first, isWanted }: { readonly index: number; readonly isWanted: () => boolean },
 ): Promise<void> {
-  for (let index = first, failures = 0; !signal.aborted; ) {
+  for (let index = first, failures = 0; !signal.aborted && isWanted(); ) {
     try {
       index = Math.max(1, await look(index));
       failures = 0;
@@ -176,9 +202,10 @@ function sourcesOf(
   const { call } = reading;
   const { group = '', task = '', tasks = [], type = '', alloc: wanted = [], ended } = call.query;
   const wantedTasks = task === '' ? tasks : [task];
+  const isRun = ({ JobID }: AllocListStub): boolean => call.query.scheduled && JobID !== call.params.id;
   const isWanted = (alloc: AllocListStub): boolean =>
     (group === '' || alloc.TaskGroup === group) &&
-    (wanted.length === 0 || wanted.some((prefix) => alloc.ID.startsWith(prefix))) &&
+    (wanted.length === 0 || isRun(alloc) || wanted.some((prefix) => alloc.ID.startsWith(prefix))) &&
     (ended || alloc.ClientStatus === 'running' || alloc.ClientStatus === 'pending');
   // Without times, the output of a task that runs or waits to restart follows that of all tasks that have exited.
   const lastExitMs = allocs

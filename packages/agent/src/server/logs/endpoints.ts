@@ -4,12 +4,15 @@
 import { ClientLogs_Search, Logs_Search, make, type RequestOf } from '@serai/api';
 import { AppError } from '#base';
 import { maxExceptedAllocs, maxLogSearchLines, NewestLogLines, parseLogCursor } from '#model';
+import type { StateReader } from '#state';
 import { type AskNodesContext, askNodes } from '../cluster/ask-nodes.ts';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
 import { namespaceOf } from '../core/query.ts';
 
 /** Maximum number of characters of the text that a log search looks for. */
 const maxLogSearchTextLength = 1_000;
+/** Length from which the prefix of a known allocation's ID is taken to name no collected one. */
+const shortIdLength = 8;
 
 /** Returns the RPC endpoint that searches a job's task logs across nodes. */
 export function logSearchEndpoint(context: AskNodesContext): Endpoint {
@@ -36,10 +39,7 @@ export function logSearchEndpoint(context: AskNodesContext): Endpoint {
       NamespaceCreateIndex: namespace.CreateIndex,
       Region: context.options.region,
     });
-    // Nodes with known allocations go first, in case time runs out.
-    const known = [...state.allocsIncludingPurged(Namespace, JobID)].map(({ NodeID }) => NodeID);
-    const all = new Set([...known, ...[...state.nodes()].map(({ ID }) => ID)]);
-    const nodeIds = ViaNodeID === '' ? [...all] : [ViaNodeID];
+    const nodeIds = ViaNodeID === '' ? nodesToSearch(state, query) : [ViaNodeID];
     const found = new NewestLogLines(Limit);
     let MissingNodes = nodeIds.length;
     const stoppedAt: string[] = [];
@@ -77,6 +77,20 @@ export function logSearchEndpoint(context: AskNodesContext): Endpoint {
       },
     });
   });
+}
+
+/** Returns the nodes that may have a search's lines. Those with known allocations go first, in case time runs out. */
+function nodesToSearch(
+  state: StateReader,
+  { Namespace, JobID, Allocs }: RequestOf<typeof ClientLogs_Search>,
+): string[] {
+  const known = [...state.allocsIncludingPurged(Namespace, JobID)];
+  const named = (Allocs ?? []).map((prefix) =>
+    prefix.length < shortIdLength ? [] : known.filter(({ ID }) => ID.startsWith(prefix)),
+  );
+  if (named.length > 0 && named.every((allocs) => allocs.length > 0))
+    return [...new Set(named.flat().map(({ NodeID }) => NodeID))];
+  return [...new Set([...known.map(({ NodeID }) => NodeID), ...[...state.nodes()].map(({ ID }) => ID)])];
 }
 
 function checkSearch({

@@ -42,18 +42,20 @@ interface ControlArgs extends ProjectName {
 /** The operation behind `compose stop`, `start` and `restart`. */
 export const controlKind = rolloutKind('project-control', Project_Control.access.capability, planControl);
 
+/** Whether a project can start from its stored job after "down". Only a release checks who has used its Docker volumes and paths since. */
+export const canResume = (job: Job): boolean => projectMounts(job).every(({ Kind }) => Kind === 'host');
+
 /** Returns the job version that stops, starts or restarts the requested services, or undefined if none is affected. */
 function planControl(state: StateReader, run: Rollout<ControlArgs>): Change | undefined {
   const { args } = run;
   const { Origin: _, ...current } = projectJob(state, args);
   const stops = args.Action === 'stop';
-  // A run's dependencies start from the stored job, also after "down". Only a release checks who has used its
-  // Docker volumes and paths since.
+  // A run's dependencies start from the stored job, also after "down".
   const resumes =
     current.Stop &&
     args.Action === 'start' &&
     (args.Services.length > 0 || args.Resume) &&
-    projectMounts(current).every(({ Kind }) => Kind === 'host');
+    canResume(current);
   const base = resumes ? withStops({ ...current, Stop: false }, () => true) : current;
 
   const groups = groupsAffectedByAction(state, base, args);

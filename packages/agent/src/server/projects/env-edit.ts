@@ -283,7 +283,7 @@ function checkNamesAreEditable(
     if (value !== null && places.length > 0)
       throw new AppError(
         'invalid',
-        `the value of ${name} is also in ${[...new Set(places)].join(', ')}: set them in one command, where "-" reads NAME=value lines from standard input, and repeat the present value of any that is unrelated`,
+        `the value of ${name} is also in ${[...new Set(places)].join(', ')}: set them together, and repeat the present value of any that is unrelated`,
         { reason: holders.some((each) => !changes.has(each)) ? undefined : 'value-copied' },
       );
   }

@@ -123,6 +123,7 @@ export function envNamesView(
         IsEdited: edits.get(Name)?.value !== undefined || used.some(({ text, old = text }) => text !== old),
         IsBinary: used.some(({ isBinary }) => isBinary),
         IsVariable: used.length === 0 || used.some(({ isRecorded }) => isRecorded),
+        Revision: values.nameEdits.findLast((edit) => edit.Name === Name)?.Key ?? '',
         Places: mayRead ? own.map(({ Key, Start, End }) => ({ Key, Start, End })) : [],
       };
     });

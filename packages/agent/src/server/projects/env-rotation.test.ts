@@ -355,7 +355,7 @@ test('a value that services get only through other lines of .env is only set tog
 
   write('.env', '');
   await upFromCluster({ web });
-  await assert.rejects(set({ PW: 'new' }), /the value of PW is also in DSN: set them in one command/);
+  await assert.rejects(set({ PW: 'new' }), /the value of PW is also in DSN: set them together/);
   await set({ PW: 'new', DSN: 'u:new@db/a' });
   await assert.rejects(set({ PW: 'newer' }), /also in DSN/);
 

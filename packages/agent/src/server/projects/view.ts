@@ -56,6 +56,7 @@ import {
   serviceReports,
   statusAt,
 } from '../overview/status/status.ts';
+import { canResume } from './control.ts';
 import { envNamesView, namedItems } from './env-names.ts';
 import { undoingChanges } from './env-undo.ts';
 import { basisOf } from './release.ts';
@@ -204,6 +205,7 @@ export function projectView(state: StateReader, project: ProjectRow, viewInputs:
   const undone = undoingChanges(state, project, viewInputs.values);
   return {
     ...projectStub(state, project, viewInputs),
+    ...(job.Stop && !canResume(job) && { NeedsUp: true }),
     Releases: project.Releases.toReversed().map(
       ({ Inputs: _inputs, Files: _files, ...release }): ProjectRelease => ({
         ...release,
@@ -261,6 +263,7 @@ function environmentOf(
       Services: [...new Set(uses.get(Key)?.map(({ service }) => service))],
       State: !uses.has(Key) ? 'unused' : pending.has(Key) ? 'pending' : 'live',
       IsEdited: uses.has(Key) && (pending.has(Key) || (kept.has(Key) && kept.get(Key) !== ofFiles.get(Key))),
+      Revision: values.keyOf(Key) ?? '',
       ...(isLiteralWord(Key) && { IsLiteralWord: true }),
     }));
 

@@ -20,9 +20,9 @@ import {
   Checkbox,
   type Column,
   ConfirmDialog,
-  capitalize,
   EmptyState,
   Section,
+  Select,
   Table,
   ValueField,
 } from '../../design/index.ts';
@@ -46,8 +46,10 @@ async function writeItem(app: Project, key: string, value: string): Promise<void
 }
 
 /** A name, or a single item. */
-type Row = Pick<ProjectEnvName, 'Name' | 'Services' | 'State' | 'IsEdited'> &
+type Row = Pick<ProjectEnvName, 'Name' | 'Services' | 'State' | 'IsEdited' | 'Revision'> &
   Partial<ProjectEnvName & { Key: string }>;
+
+const keyOf = ({ Key, Name }: Row): string => Key ?? Name;
 
 /** Lists an app's environment and secrets. Values are fetched only on request, because reads are audited. */
 export function Environment({ app }: AppProps): JSX.Element {
@@ -133,16 +135,11 @@ export function Environment({ app }: AppProps): JSX.Element {
         </>
       }
     >
-      <Table
-        label={appStrings.tabs.environment}
-        columns={columns}
-        rows={rows}
-        keyOf={({ Key, Name }) => Key ?? Name}
-      />
+      <Table label={appStrings.tabs.environment} columns={columns} rows={rows} keyOf={keyOf} />
       {edited && (
         <EditItem
           app={app}
-          item={edited}
+          item={rows.find((each) => keyOf(each) === keyOf(edited)) ?? edited}
           onClose={() => {
             setEdited(undefined);
             setRead(undefined);
@@ -159,32 +156,39 @@ function EditItem({
   onClose,
 }: AppProps & { readonly item: Row; readonly onClose: () => void }): JSX.Element {
   const [value, setValue] = useState<string>();
+  const [others, setOthers] = useState<OtherValues>({});
   const { change } = useClusterActions();
   /** Undefined until the server has found the present value in another one. */
   const [isUnrelated, setUnrelated] = useState<boolean>();
   const save = async (): Promise<void> => {
     if (item.Key) return await writeItem(app, item.Key, value ?? '');
-    const body = { Items: { [item.Name]: value ?? '' }, Unset: [], IgnoreCopies: isUnrelated === true };
+    const Items = Object.fromEntries(
+      Object.entries({ ...others, [item.Name]: value }).map(([name, text]) => [name, text ?? '']),
+    );
+    const body = { Items, Unset: [], IgnoreCopies: isUnrelated === true };
     await client()
       .value(routes.project.env, { ...appRouteInput(app), body })
       .catch((cause: unknown) => {
-        if (!hasApiReason(cause, 'value-copied')) throw cause;
-        setUnrelated(false);
-        // The advice after the colon is for the CLI.
-        throw new Error(strings.copied(capitalize((cause as ApiError).text.split(':', 1)[0] ?? '')));
+        if (hasApiReason(cause, 'value-copied')) setUnrelated(false);
+        throw cause;
       });
   };
+  const services = [item, ...(app.EnvNames ?? []).filter(({ Name }) => Object.hasOwn(others, Name))].flatMap(
+    ({ Services }) => Services ?? [],
+  );
   const impact =
-    app.Status === 'stopped' ? strings.stoppedImpact : strings.impact(item.Services?.join(', ') ?? '');
+    app.Status === 'stopped' ? strings.stoppedImpact : strings.impact([...new Set(services)].join(', '));
   return (
     <ConfirmDialog
       title={strings.editTitle(item.Name, inNamespace(app.ID, app.Namespace))}
       action={strings.save}
-      disabledReason={value === undefined ? strings.noValue : undefined}
+      revision={item.Revision}
+      disabledReason={[value, ...Object.values(others)].includes(undefined) ? strings.noValue : undefined}
       run={() => change(save, strings.saved(item.Name))}
       onClose={onClose}
     >
       <ValueField label={strings.newValue} value={value ?? ''} onChange={setValue} />
+      {!item.Key && <OtherNames app={app} edited={item.Name} values={others} onChange={setOthers} />}
       <p>{item.State === 'unused' ? strings.unusedImpact : impact}</p>
       {isUnrelated !== undefined && (
         <Checkbox label={strings.unrelated} checked={isUnrelated} onChange={setUnrelated} />
@@ -193,8 +197,47 @@ function EditItem({
   );
 }
 
+/** The new values of further names. One that has not been entered yet is undefined. */
+type OtherValues = Readonly<Record<string, string | undefined>>;
+
+/** The fields for names that must change in the same rollout, such as a URL that contains a password. */
+function OtherNames({
+  app,
+  edited,
+  values,
+  onChange,
+}: AppProps & {
+  readonly edited: string;
+  readonly values: OtherValues;
+  readonly onChange: (values: OtherValues) => void;
+}): JSX.Element {
+  const options = (app.EnvNames ?? [])
+    .filter(({ Name, State }) => Name !== edited && State !== 'fixed' && !Object.hasOwn(values, Name))
+    .map(({ Name }) => ({ value: Name, text: Name }));
+  return (
+    <>
+      {Object.entries(values).map(([name, value = '']) => (
+        <ValueField
+          key={name}
+          label={name}
+          value={value}
+          onChange={(text) => onChange({ ...values, [name]: text })}
+        />
+      ))}
+      {options.length > 0 && (
+        <Select
+          label={strings.together}
+          value=""
+          options={[{ value: '', text: strings.noOther }, ...options]}
+          onChange={(name) => onChange({ ...values, [name]: undefined })}
+        />
+      )}
+    </>
+  );
+}
+
 /** The button that drops a value that was set in the cluster, as `compose env unset` does. */
-function ResetName({ app, item: { Name } }: AppProps & { readonly item: Row }): JSX.Element {
+function ResetName({ app, item: { Name, Revision } }: AppProps & { readonly item: Row }): JSX.Element {
   const [isAsking, setAsking] = useState(false);
   const { change } = useClusterActions();
   const body = { Items: null, Unset: [Name] };
@@ -212,6 +255,7 @@ function ResetName({ app, item: { Name } }: AppProps & { readonly item: Row }): 
         <ConfirmDialog
           title={strings.resetTitle(Name, inNamespace(app.ID, app.Namespace))}
           action={strings.resetAction}
+          revision={Revision}
           run={() => change(reset, strings.saved(Name))}
           onClose={() => setAsking(false)}
         >

@@ -3,11 +3,12 @@
 
 import { type AllocListStub, type Project, routes } from '@serai/api';
 import type { JSX } from 'preact';
-import { setQuery } from '../../app/index.ts';
+import { setQuery, to } from '../../app/index.ts';
 import { EmptyState, Select } from '../../design/index.ts';
 import { useLive } from '../../live/index.ts';
 import { Loaded } from '../../objects/index.ts';
 import { appStrings, releaseStrings as strings } from '../../strings/apps.ts';
+import { logSearchStrings } from '../../strings/logs.ts';
 import { LogViewer } from '../../widgets/logs/index.ts';
 import { type AppProps, appRouteInput } from './view.ts';
 
@@ -44,6 +45,9 @@ export function ReleaseLogs({
     .sort((a, b) => b.CreateIndex - a.CreateIndex)
     .slice(0, shownInstances)
     .map(({ ID }) => ID);
+  const scheduled =
+    !selected && number === app.Release && (app.Services ?? []).some(({ Schedule }) => Schedule);
+  const search = to('logs/search', { job: app.ID, namespace: app.Namespace, task });
   const options = (app.Releases ?? []).map((each) => ({
     value: String(each.Number),
     text: `${strings.name(each.Number)} (${each.Status})`,
@@ -72,10 +76,12 @@ export function ReleaseLogs({
       <Loaded result={result}>
         {() =>
           allocations.length === 0 ? (
-            <EmptyState title={strings.noLogs}>{strings.noLogsHint}</EmptyState>
+            <EmptyState title={strings.noLogs} actions={<a href={search}>{logSearchStrings.open}</a>}>
+              {strings.noLogsHint}
+            </EmptyState>
           ) : (
             <LogViewer
-              request={{ job, namespace: app.Namespace, allocations, group: '', task }}
+              request={{ job, namespace: app.Namespace, allocations, group: '', task, scheduled }}
               searched={{ job: app.ID, alloc: '' }}
               nameOf={(id) => id.slice(0, 4)}
             />

@@ -74,6 +74,7 @@ export function Start({ app, service }: AppProps & { readonly service?: string }
       {...(service ? { small: true, label: strings.startService(service) } : { kind: 'main' })}
       icon="play"
       permission={`project.control on namespace ${app.Namespace}`}
+      disabledReason={app.NeedsUp ? strings.needsUp : undefined}
       onClick={() => void act(start, strings.starting(service ?? app.ID))}
     >
       <span class={service && 'if-wide'}>{strings.start}</span>

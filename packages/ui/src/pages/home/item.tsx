@@ -105,9 +105,14 @@ function NextStep({ item }: { readonly item: AttentionItem }): JSX.Element | nul
       );
     case 'operation-failed':
       return (
-        <Button small icon="close" onClick={() => void act(dismiss, strings.dismissed)}>
+        <GuardedButton
+          permission={item.Namespace ? permission : 'write on operator'}
+          small
+          icon="close"
+          onClick={() => void act(dismiss, strings.dismissed)}
+        >
           {strings.dismiss}
-        </Button>
+        </GuardedButton>
       );
     case 'task-crashing':
     case 'check-failing':

@@ -89,14 +89,6 @@ function KeyForm({ stored, value: pair, draft, conflict, disabledReason }: Edit<
           <>
             <DiscardDraft draft={draft} />
             {!isNew && stored && <DeleteKey pair={stored} />}
-            <GuardedButton
-              permission={permission}
-              kind="main"
-              disabledReason={problem}
-              onClick={() => void save()}
-            >
-              {strings.save}
-            </GuardedButton>
           </>
         }
       >
@@ -104,7 +96,13 @@ function KeyForm({ stored, value: pair, draft, conflict, disabledReason }: Edit<
       </PageHeader>
       {conflict}
       {stored?.Session && <Notice tone="warn" title={strings.locked(stored.Session)} />}
-      <div class="form wide">
+      <form
+        class="form wide"
+        onSubmit={(event) => {
+          event.preventDefault();
+          void save();
+        }}
+      >
         {isNew && (
           <Field
             label={strings.key}
@@ -117,7 +115,6 @@ function KeyForm({ stored, value: pair, draft, conflict, disabledReason }: Edit<
         {isText ? (
           <ValueField
             label={strings.value}
-            lines={14}
             value={text}
             onChange={(next) => draft.set({ ...pair, Value: toBase64(next) })}
           />
@@ -126,7 +123,12 @@ function KeyForm({ stored, value: pair, draft, conflict, disabledReason }: Edit<
             <code class="long">{pair.Value}</code>
           </Notice>
         )}
-      </div>
+        <div class="actions">
+          <GuardedButton permission={permission} kind="main" type="submit" disabledReason={problem}>
+            {strings.save}
+          </GuardedButton>
+        </div>
+      </form>
     </>
   );
 }

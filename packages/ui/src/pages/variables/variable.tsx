@@ -83,12 +83,12 @@ function useVariable({ path, namespace }: VariableId) {
   const list = useLive(routes.variables.list, { options: { namespace, prefix: path, perPage: 1 } });
   const index = list.value?.find(({ Path }) => Path === path)?.ModifyIndex;
   const isMissing = list.value !== undefined && index === undefined && noList === undefined;
-  return { index, isMissing, isLoading: list.first, noRead, noWrite, noDelete };
+  return { index, isMissing, isLoading: list.first, noList, noRead, noWrite, noDelete };
 }
 
 function Variable({ id }: { readonly id: VariableId }): JSX.Element {
   const { path, namespace } = id;
-  const { index, isMissing, isLoading, noRead, noWrite, noDelete } = useVariable(id);
+  const { index, isMissing, isLoading, noList, noRead, noWrite, noDelete } = useVariable(id);
   const [known, setKnown] = useState<VariableResponse>();
   const [isDeleting, setDeleting] = useState(false);
   const draft = useDraft<VariableForm>(`variable ${namespace} ${path}`);
@@ -157,7 +157,7 @@ function Variable({ id }: { readonly id: VariableId }): JSX.Element {
       ) : shown ? (
         <Items items={shown.Items ?? {}} />
       ) : (
-        <EmptyState title={known ? strings.changed : strings.hidden} />
+        <EmptyState title={known ? strings.changed : noList ? strings.unlisted : strings.hidden} />
       )}
       {isDeleting && <Delete id={id} index={index} onClose={() => setDeleting(false)} />}
     </>

@@ -112,7 +112,7 @@ export class LogBuffer {
 }
 
 /** Returns the regular expression of a log search that has the form `/text/`. */
-export const typedPattern = (text: string): string | undefined => /^\/(.+)\/$/.exec(text)?.[1];
+const typedPattern = (text: string): string | undefined => /^\/(.+)\/$/.exec(text)?.[1];
 
 /** Returns the pattern that finds a text in log lines, ignoring case. */
 export const literalPattern = (text: string): RegExp =>

@@ -30,3 +30,21 @@ test('reading a long log yields to the event loop', async () => {
   assert.equal(buffer.length, chunks * 50);
   assert.ok(turns > 2, `${turns} turns`);
 });
+
+test('gaps are marked where they are, and only a log that has ended is a failure', async () => {
+  const lines = [
+    { Stream: 'stderr', Text: 'old crash' },
+    { Stream: 'stdout', Text: 'recent', IsCut: true },
+    { Stream: 'stdout', Error: 'log interrupted: lines are missing' },
+    { Stream: 'stderr', Error: 'Unknown node' },
+  ].map((line) => `${JSON.stringify({ Alloc: 'a', Task: 'web', ...line })}\n`);
+  const client = { open: () => Promise.resolve({ textChunks: () => lines }) } as unknown as ApiClient;
+  const buffer = new LogBuffer();
+  const feed = new LogFeed({ client, buffer, signal: new AbortController().signal, changed: () => {} });
+  await feed.read({ job: 'web', namespace: 'default', allocations: [], group: '', task: '', back: 1 });
+  assert.equal(
+    [...buffer.plainLines(() => '')].join(''),
+    'old crash\n(earlier stdout is not loaded)\nrecent\n(log interrupted: lines are missing)\n',
+  );
+  assert.deepEqual(feed.failures, ['a web: Unknown node']);
+});

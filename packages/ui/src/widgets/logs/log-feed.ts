@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // Streams a job's logs from the API.
 
-import { type ApiClient, decode, JobLogLine, routes } from '@serai/api';
+import { type ApiClient, decode, JobLogLine, logInterruptedPrefix, routes } from '@serai/api';
+import { logStrings as strings } from '../../strings/logs.ts';
 import type { LogBuffer } from './log-buffer.ts';
 
 /** One log stream: the stdout or stderr of a task in an allocation. */
@@ -21,12 +22,17 @@ export interface LogRequest {
   readonly task: string;
   /** Bytes to read from the end of each log. */
   readonly back: number;
+  /** Adds the runs of a project's scheduled services. */
+  readonly scheduled?: boolean;
   /** Keeps streaming new output. Defaults to true. */
   readonly follow?: boolean;
 }
 
 /** Maximum parsing time before yielding to the browser, in milliseconds. Buffered chunks would otherwise block rendering. */
 const workMs = 8;
+
+/** Formats a line that is about the log, in yellow italics. */
+const notice = (text: string): string => `\u001b[3;33m(${text})\u001b[0m`;
 
 /** The API client, line buffer, abort signal and change callback with which the web UI streams a job's logs. */
 export interface LogFeedDependencies {
@@ -42,6 +48,7 @@ export class LogFeed {
   readonly #parts: LogFeedDependencies;
   readonly #known = new Map<string, number>();
   readonly sources: LogSource[] = [];
+  /** Why logs have ended early. An interruption is only a line, since it passes. */
   readonly failures: string[] = [];
   open = false;
   /** Whether older lines were left out because of `back`. */
@@ -52,11 +59,12 @@ export class LogFeed {
   }
 
   /** Resolves when the stream has ended. */
-  async read({ job, namespace, allocations, group, task, back, follow = true }: LogRequest): Promise<void> {
+  async read(request: LogRequest): Promise<void> {
+    const { job, namespace, allocations, group, task, back, follow = true, scheduled = false } = request;
     const { client, signal, changed } = this.#parts;
     const response = await client.open(routes.overview.logs, {
       params: { id: job },
-      query: { group, task, alloc: allocations, follow, bytes: back },
+      query: { group, task, alloc: allocations, follow, scheduled, bytes: back },
       options: { namespace },
       signal,
     });
@@ -83,8 +91,13 @@ export class LogFeed {
     if (Alloc === '') return;
     const source = this.#indexOf({ allocation: Alloc, task: Task, type: Stream });
     this.isCut ||= IsCut === true;
-    if (failure) this.failures.push(failure);
-    else this.#parts.buffer.add({ source, text: Text, at: Time === '' ? undefined : Date.parse(Time) });
+    const at = Time === '' ? undefined : Date.parse(Time);
+    const add = (text: string): void => this.#parts.buffer.add({ source, text, at });
+    // Each log is cut by its own size, so its gap can lie between the lines of others.
+    if (IsCut) add(notice(strings.startsHere(Stream)));
+    if (!failure) add(Text);
+    else if (failure.startsWith(logInterruptedPrefix)) add(notice(failure));
+    else this.failures.push(`${Alloc.slice(0, 8)} ${Task}: ${failure}`);
   }
 
   #indexOf(source: LogSource): number {

@@ -16,7 +16,7 @@ import {
   usePreference,
 } from '../../design/index.ts';
 import { logStrings as strings } from '../../strings/logs.ts';
-import { type LogBuffer, type LogFilter, parseSearchPattern, typedPattern } from './log-buffer.ts';
+import { type LogBuffer, type LogFilter, parseSearchPattern } from './log-buffer.ts';
 import type { LogRequest, LogSource } from './log-feed.ts';
 import { LogLines } from './log-lines.tsx';
 import { LogMatches } from './log-matches.tsx';
@@ -179,7 +179,7 @@ function LoadedLines({ logs, names, wanted, view }: LoadedProps): JSX.Element {
       )}
       {(feed?.failures.length ?? 0) > 0 && (
         <Notice tone="warn" title={strings.unreadable}>
-          {[...new Set(feed?.failures)].slice(0, 3).join(' · ')}
+          {[...new Set(feed?.failures)].join(' · ')}
         </Notice>
       )}
       {buffer.shown.length === 0 && state !== 'connecting' ? (
@@ -222,7 +222,7 @@ const keyOf = ({ allocation, task, type }: LogSource): string => `${allocation.s
 
 /**
  * Reads the log filter from the query parameters `find`, `lines` and `hide`. With `isSearch`, the nodes search all
- * retained logs for the text. They can't search for a pattern.
+ * retained logs for the text as it is, since `/cart/` may be a path.
  */
 function useLogFilter(
   query: URLSearchParams,
@@ -238,7 +238,7 @@ function useLogFilter(
       pattern,
       mode: mode === 'with' || mode === 'without' ? mode : 'mark',
       hidden: new Set(sources.flatMap((source, at) => (keys.includes(keyOf(source)) ? [at] : []))),
-      isSearch: mode === 'all' && pattern !== undefined && typedPattern(text) === undefined,
+      isSearch: mode === 'all' && text.trim() !== '',
     };
   }, [text, mode, hide, sources.length, sources[0]]);
 }
@@ -270,7 +270,7 @@ function Finder(props: {
           bare
           label={strings.mode}
           value={mode}
-          options={modes.filter(({ value }) => value !== 'all' || typedPattern(text) === undefined)}
+          options={modes}
           onChange={(lines) => setQuery({ lines: lines === 'all' ? '' : lines, cursor: '' })}
         />
       )}

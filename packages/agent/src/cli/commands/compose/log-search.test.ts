@@ -28,5 +28,6 @@ test("a period's lines that only a search finds are pointed out, of the chosen s
     return ui.err;
   };
   assert.match(await warning(['web', 'cache'], '24h'), /"serai job logs -namespace=prod -since=24h shop"/);
-  assert.deepEqual([await warning(['web'], '24h'), await warning(['cache'], '')], ['', '']);
+  assert.match(await warning(['cache'], ''), /-since=72h shop"/);
+  assert.equal(await warning(['web'], '24h'), '');
 });

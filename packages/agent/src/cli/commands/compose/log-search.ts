@@ -25,13 +25,12 @@ export function logTimeOf(text: string): string {
   return new Date(text.includes('T') ? text : `${text}T00:00`).toJSON() ?? text;
 }
 
-/** Names the command that also shows a period's lines from containers that the project no longer has, if there are any. */
+/** Names the command that also shows the lines from containers that the project no longer has, if there are any. */
 export async function warnOfOmittedLines(
   ui: Ui,
   { client }: Api,
   { job: { ID, Namespace }, runs, services, since, until }: PrintedLogs,
 ): Promise<void> {
-  if (since === '' && until === '') return;
   const lists = await Promise.all(
     [ID, ...runs].map((id) => client.value(routes.jobs.allocations, { params: { id } })),
   );
@@ -51,7 +50,8 @@ export async function warnOfOmittedLines(
     ),
   );
   if (found.every(({ Lines }) => (Lines ?? []).every(({ Alloc }) => printed.includes(Alloc)))) return;
-  const period = Object.entries({ since, until }).flatMap(([name, text]) =>
+  // A period makes "job logs" search. Nodes retain logs for 72 hours by default.
+  const period = Object.entries({ since: since || (until ? '' : '72h'), until }).flatMap(([name, text]) =>
     text ? `-${name}=${shellQuote(text)}` : [],
   );
   const args = `-namespace=${shellQuote(Namespace)} ${period.join(' ')} ${shellQuote(ID)}`;

@@ -22,7 +22,7 @@ export const command = defineCommand({
   usage: 'compose logs [options] [<service>...]',
   help: `
 Merges the output of the services of a Compose project, or of those named, into one stream. Each line is prefixed with
-its allocation and service. A scheduled service shows its last run.
+its allocation and service. A scheduled service shows its last run, and with -follow also the later ones.
 
 All lines are printed, in the order in which they were written, unless -tail, -since, -until or -bytes limit them.`,
   flags: {
@@ -54,16 +54,17 @@ All lines are printed, in the order in which they were written, unless -tail, -s
       throw new UsageError('-until cannot be combined with -follow');
     const { api, job } = await selectedComposeJob(context, flags);
     for (const service of args) groupOfService(job, service);
-    const runs = (await scheduledServices(api, job))
-      .filter(({ Service }) => args.length === 0 || args.includes(Service))
-      .flatMap(({ Schedule }) => Schedule?.LastRun?.JobID ?? []);
+    const scheduled = (await scheduledServices(api, job)).filter(
+      ({ Service }) => args.length === 0 || args.includes(Service),
+    );
+    const runs = scheduled.flatMap(({ Schedule }) => Schedule?.LastRun?.JobID ?? []);
     const period = { since: logTimeOf(flags.text('since')), until: logTimeOf(flags.text('until')) };
     const response = await api.client.open(routes.overview.logs, {
       params: { id: job.ID },
       query: {
         task: args.length === 1 ? (args[0] ?? '') : '',
         tasks: args,
-        run: runs,
+        scheduled: scheduled.length > 0,
         follow: flags.bool('follow'),
         bytes: flags.has('bytes') ? flags.int('bytes') : allLogBytes,
         ...(tail !== undefined && { tail }),
@@ -76,7 +77,7 @@ All lines are printed, in the order in which they were written, unless -tail, -s
       return flags.bool('no-log-prefix') ? Text : formatJobLogLine(context.ui, { ...line, Text });
     };
     await printJobLogs(context, response.textChunks(), { json: flags.bool('json'), tasks: args, format });
-    if (!flags.bool('follow'))
+    if (!flags.bool('follow') && tail === undefined && !flags.has('bytes'))
       await warnOfOmittedLines(context.ui, api, { job, runs, services: args, ...period });
     return 0;
   },

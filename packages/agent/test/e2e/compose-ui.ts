@@ -4,7 +4,7 @@
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync } from 'node:fs';
 import { get } from 'node:http';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -26,7 +26,7 @@ services:
     command: busybox httpd -f -h /tmp
     mem_limit: 200m
     deploy: { update_config: { monitor: 1s, parallelism: 2 } }
-    environment: { TOKEN: swordfish }
+    environment: { TOKEN: swordfish, URL: "db://u:swordfish@db" }
     depends_on: { migrate: { condition: service_completed_successfully } }
     labels:
       - traefik.enable=true
@@ -215,11 +215,15 @@ test("a deployer's app in the web UI", { skip: !hasBrowser && 'Chromium is missi
     await press('Edit TOKEN');
     await page.getByLabel('New value').fill('rotated');
     await confirm('Save and roll out');
+    await page.getByRole('dialog').getByText('is also in URL: set them together').waitFor();
+    await page.getByLabel('Change in the same rollout').selectOption('URL');
+    await page.getByLabel('URL', { exact: true }).fill('db://u:rotated@db');
+    await confirm('Save and roll out');
     await sees(/Live\s*edited in the cluster/);
     await review(page, 'environment');
     assert.equal(await token(), 'rotated');
     await follow('Releases');
-    await sees('web: TOKEN changed');
+    await sees(/web: TOKEN.* URL changed/);
     assert.equal(await main.getByRole('button', { name: 'Roll back' }).count(), 0);
     machine.file('shop/compose.yaml', compose('echo again'));
     await machine.ok('compose up', tenant);
@@ -290,6 +294,16 @@ test("a deployer's app in the web UI", { skip: !hasBrowser && 'Chromium is missi
     await follow('Operations');
     await sees('Scaling of project shop');
     await review(page, 'operations');
+  });
+
+  await t.test("a value that a colleague sets meanwhile isn't overwritten", async () => {
+    await visit(page, 'apps/shop@dev/environment');
+    await press('Edit URL');
+    await page.getByLabel('New value').fill('mine');
+    await machine.ok('compose env set URL=theirs', tenant);
+    await page.getByRole('dialog').getByText('This changed after you opened the dialog').waitFor();
+    assert.ok(await page.getByRole('button', { name: 'Save and roll out' }).isDisabled());
+    await press('Cancel');
   });
 
   await t.test("the job list is readable, and another namespace's app is not", async () => {

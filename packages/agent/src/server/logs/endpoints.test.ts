@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ClientLogs_Search, LogSearchLine, Logs_Search, make, Node_UpdateStatus } from '@serai/api';
 import { formatLogCursor } from '#model';
-import { FakeRpc, mockNode, TestCluster } from '#testing';
+import { FakeRpc, mockJob, mockNode, TestCluster } from '#testing';
 
 test('a log search merges the newest lines of all nodes, and reports an unresponsive node', async (t) => {
   const cluster = await TestCluster.start(t);
@@ -62,4 +62,16 @@ test('a log search merges the newest lines of all nodes, and reports an unrespon
   await assert.rejects(cluster.call(Logs_Search, { ...search, Limit: 5001 }), /between 1 and 5000/);
   await assert.rejects(cluster.call(Logs_Search, { ...search, SinceMs: 2, UntilMs: 1 }), /before since/);
   await assert.rejects(cluster.call(Logs_Search, { ...search, Namespace: '*' }), /namespace/);
+});
+
+test("a search in known allocations doesn't depend on other nodes", async (t) => {
+  const cluster = await TestCluster.start(t);
+  await cluster.addNode();
+  const { ID: JobID } = await cluster.run(mockJob());
+  await cluster.addNode();
+  const [{ ID = '' } = {}] = cluster.allocs(JobID);
+  // Neither node responds.
+  const asked = async (prefix: string) =>
+    (await cluster.call(Logs_Search, { JobID, Limit: 1, Allocs: [prefix] })).Result.MissingNodes;
+  assert.deepEqual([await asked(ID.slice(0, 8)), await asked('ffffffff')], [1, 2]);
 });

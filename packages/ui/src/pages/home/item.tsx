@@ -78,6 +78,14 @@ function detailsLink({ Object: kind, ID, Namespace, IsProject }: AttentionItem):
   }
 }
 
+/** The permissions with which operations are started. A token without any of them can't dismiss one. */
+const operationWrites = (namespace: string): string[] =>
+  namespace === ''
+    ? ['write on operator', 'write on node']
+    : ['submit-job', 'scale-job', 'host-volume-create', 'host-volume-write'].map(
+        (each) => `${each} on namespace ${namespace}`,
+      );
+
 /** The button that fixes or investigates the issue directly. */
 function NextStep({ item }: { readonly item: AttentionItem }): JSX.Element | null {
   const [open, setOpen] = useState(false);
@@ -105,14 +113,11 @@ function NextStep({ item }: { readonly item: AttentionItem }): JSX.Element | nul
       );
     case 'operation-failed':
       return (
-        <GuardedButton
-          permission={item.Namespace ? permission : 'write on operator'}
-          small
-          icon="close"
-          onClick={() => void act(dismiss, strings.dismissed)}
-        >
-          {strings.dismiss}
-        </GuardedButton>
+        <IfPermitted anyOf={operationWrites(item.Namespace)}>
+          <Button small icon="close" onClick={() => void act(dismiss, strings.dismissed)}>
+            {strings.dismiss}
+          </Button>
+        </IfPermitted>
       );
     case 'task-crashing':
     case 'check-failing':

@@ -66,6 +66,11 @@ export const allocationChecks: readonly UiCheck[] = [
       await page.getByLabel('Find in logs').fill('GET');
       await page.getByRole('log', { name: 'Log search' }).locator('mark').first().waitFor();
       await assertAccessible(page, 'logs');
+      // Text between slashes may be a path.
+      await page.getByLabel('Find in logs').fill('/GET/');
+      await page.getByText('No matching lines').waitFor();
+      assert.equal(await page.getByLabel('Matching lines').inputValue(), 'all');
+      await page.getByLabel('Find in logs').fill('GET');
       await page.getByLabel('Matching lines').selectOption('without');
       await page.getByText('No matching lines').waitFor();
       assert.match(page.url(), /find=GET.*lines=without/);

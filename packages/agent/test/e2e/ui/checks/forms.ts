@@ -173,6 +173,18 @@ export const formChecks: readonly UiCheck[] = [
     },
   },
   {
+    name: 'forms: Enter saves a key of one line without a line break',
+    beside: true,
+    run: async (stage) => {
+      await using opened = await open(stage, 'kv/edit?prefix=entered');
+      const { page } = opened;
+      await page.getByLabel('Value', { exact: true }).fill('abc');
+      await page.keyboard.press('Enter');
+      await sees(page, 'Saved entered');
+      assert.equal(atob((await read<{ Value: string }>(stage, 'operator/catalog/key/entered')).Value), 'abc');
+    },
+  },
+  {
     name: 'forms: a mesh connection that a job allows is denied, allowed and denied again',
     beside: true,
     run: async (stage) => {

@@ -229,7 +229,8 @@ test("a deployer's app in the web UI", { skip: !hasBrowser && 'Chromium is missi
     await machine.ok('compose up', tenant);
     await sees(/Release 4\s*Successful/);
     await press('Roll back to release 1');
-    await confirm('Roll back');
+    await page.locator('dialog [type=submit][aria-disabled=false]:focus').waitFor();
+    await page.keyboard.press('Enter');
     await sees(/Release 5\s*Successful/);
     await review(page, 'releases');
     await follow('Overview');

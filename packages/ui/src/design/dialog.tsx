@@ -26,7 +26,7 @@ interface DialogProps {
   readonly isStale?: boolean;
   /** Its content can't be shown again, so neither a click beside it nor a second Enter closes it. */
   readonly isShownOnce?: boolean;
-  /** Puts the focus into its first text field once that is shown. */
+  /** Puts the focus into its first text field once that is shown, or else on its submit button. */
   readonly focusesField?: boolean;
 }
 
@@ -52,9 +52,9 @@ export function Dialog({
     return () => dialog?.close();
   }, []);
   useEffect(() => {
-    const first = isShownOnce ? 'button' : focusesField && ':is(input:not([type=checkbox]), textarea)';
-    if (first && !isStale && !isEdited)
-      container.current?.querySelector<HTMLElement>(`.dialog-content ${first}`)?.focus();
+    const field = '.dialog-content :is(input:not([type=checkbox]), textarea), footer [type=submit]';
+    const first = isShownOnce ? '.dialog-content button' : focusesField && field;
+    if (first && !isStale && !isEdited) container.current?.querySelector<HTMLElement>(first)?.focus();
   }, [isStale]);
   return (
     <dialog
@@ -68,6 +68,8 @@ export function Dialog({
       // A stray click beside the dialog must not discard what was typed.
       closedby={isEdited || isShownOnce ? 'closerequest' : 'any'}
       onInput={() => setEdited(true)}
+      // The key that has opened the dialog must not confirm it.
+      onKeyDown={(event) => event.key === 'Enter' && event.repeat && event.preventDefault()}
     >
       <Body
         class="dialog-body"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ErrorRate } from './error-rate.ts';
+import { ErrorRate, erroringInstances } from './error-rate.ts';
 
 /** Returns the reported percentage after requests that succeed (`.`) or fail (`x`). */
 function reported(requests: string, { everyMs = 1_000, laterMs = 0 } = {}): number | undefined {
@@ -11,7 +11,7 @@ function reported(requests: string, { everyMs = 1_000, laterMs = 0 } = {}): numb
     nowMs += everyMs;
     rate.count(request === 'x', nowMs);
   }
-  const problem = rate.problemAt(nowMs + laterMs);
+  const problem = erroringInstances([{ errorRate: rate }], nowMs + laterMs)[0]?.[1];
   return problem === undefined ? undefined : Number.parseInt(problem, 10);
 }
 
@@ -42,4 +42,14 @@ test('errors end soon after many good requests, and late without them', () => {
 
 test('errors that are hours apart do not add up', () => {
   assert.equal(reported('x.x.x', { everyMs: 3_600_000 }), undefined);
+});
+
+test("errors that are spread over a route's instances add up", () => {
+  const instances = [0, 1, 2].map(() => ({ errorRate: new ErrorRate() }));
+  for (const [at, request] of [...`${'.'.repeat(67)}xxxxx`].entries())
+    instances[at % 3]?.errorRate.count(request === 'x', at);
+  assert.deepEqual(
+    erroringInstances(instances, 100).map(([, problem]) => Number.parseInt(problem, 10)),
+    [8, 8],
+  );
 });

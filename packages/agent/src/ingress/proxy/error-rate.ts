@@ -3,7 +3,7 @@
 
 /** An instance is reported from this share of 5xx responses. */
 const reportedShare = 0.05;
-/** Fewer recent errors than this are never reported. */
+/** Fewer recent errors than this, among the instances of a route, are never reported. */
 const minErrors = 3;
 /** Time in milliseconds after which a request counts half. */
 const halfLifeMs = 10_000;
@@ -40,12 +40,27 @@ export class ErrorRate {
     this.#lastErrorMs = nowMs;
   }
 
-  /** Describes the errors if there are too many. */
-  problemAt(nowMs: number): string | undefined {
+  /** Returns the recent errors if their share is too high. */
+  excessAt(nowMs: number): { readonly errors: number; readonly share: number } | undefined {
     const share = this.#errors / this.#requests;
-    if (Math.round(this.#errors) < minErrors || share < reportedShare) return undefined;
     const reportedMs = this.#successesInRow >= recovery.requests ? recovery.ms : rememberedMs;
-    if (nowMs - this.#lastErrorMs > reportedMs) return undefined;
-    return `${Math.round(share * 100)}% of an instance's recent requests got a 5xx response`;
+    const isRecent = nowMs - this.#lastErrorMs <= reportedMs;
+    return share >= reportedShare && isRecent ? { errors: this.#errors, share } : undefined;
   }
+}
+
+/** Describes each of a route's instances that has too many errors. They count together, since they share its requests. */
+export function erroringInstances<T extends { readonly errorRate: ErrorRate }>(
+  instances: readonly T[],
+  nowMs: number,
+): [instance: T, problem: string][] {
+  const found = instances.flatMap((instance) => {
+    const excess = instance.errorRate.excessAt(nowMs);
+    return excess ? [{ instance, ...excess }] : [];
+  });
+  if (Math.round(found.reduce((sum, { errors }) => sum + errors, 0)) < minErrors) return [];
+  return found.map(({ instance, share }) => [
+    instance,
+    `${Math.round(share * 100)}% of an instance's recent requests got a 5xx response`,
+  ]);
 }

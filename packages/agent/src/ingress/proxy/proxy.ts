@@ -19,6 +19,7 @@ import { filterIngressBackends, servedIngressRoutes } from '../routes/view.ts';
 import { AcmeTlsResponder } from './acme-tls.ts';
 import { Backend, type BackendDependencies } from './backend.ts';
 import type { IngressListener, IngressProxyConfig, IngressProxyOrder, IngressProxyReport } from './config.ts';
+import { erroringInstances } from './error-rate.ts';
 import { type Exchange, type LocalResponse, respondLocally } from './exchange.ts';
 import { FailingRoutes, serverErrorReason } from './failures.ts';
 import { Forwarding, maxBackendAttempts, spliceConnections } from './forwarding.ts';
@@ -496,13 +497,13 @@ export class IngressProxy implements KeptService<IngressProxyConfig> {
   /** Returns the keys and reasons of unreachable backends, failing routes, and backends that return many errors. */
   #failures(): (readonly [key: string, reason: string])[] {
     const nowMs = this.#clock.monotonicMs();
-    const unreachable: [string, string][] = [];
-    const erroring: [string, string][] = [];
-    for (const { target, failure, errorRate } of this.#backends.values()) {
-      if (failure !== '') unreachable.push([ingressConnectionKey(target), failure]);
-      const errors = errorRate.problemAt(nowMs);
-      if (errors && target.AllocID !== '') erroring.push([ingressErrorRateKey(target), errors]);
-    }
+    const unreachable = [...this.#backends.values()]
+      .filter(({ failure }) => failure !== '')
+      .map(({ target, failure }) => [ingressConnectionKey(target), failure] as const);
+    const erroring = new Map<string, string>();
+    for (const { backends } of this.#rules.routes.all)
+      for (const [{ target }, problem] of erroringInstances(backends, nowMs))
+        if (target.AllocID !== '') erroring.set(ingressErrorRateKey(target), problem);
     return [...unreachable, ...this.#failing.list(), ...erroring];
   }
 

@@ -72,6 +72,10 @@ export class Route {
     return this.#spec;
   }
 
+  get backends(): Backend[] {
+    return this.#members.map(({ backend }) => backend);
+  }
+
   update(spec: IngressRoute, backendOf: (target: IngressBackend) => Backend): void {
     if (spec.Policy.RateLimit !== this.#spec.Policy.RateLimit) this.#limiter = undefined;
     this.#spec = spec;

@@ -177,6 +177,8 @@ export const overviewRoutes = routeGroup('overview', {
       task: text,
       type: text,
       alloc: texts,
+      /** Adds to `alloc` the allocations that were created after this index. */
+      after: whole,
       follow: flag,
       /** Selects several tasks, if `task` is empty. */
       tasks: texts,

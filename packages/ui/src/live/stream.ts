@@ -125,23 +125,25 @@ export class EventFeed {
   async #lead(signal: AbortSignal): Promise<void> {
     for (let waited = 0; waited < settleMs && !this.#parts.isSettled(); waited += settleStepMs)
       await sleep(settleStepMs, signal);
-    let topics: readonly string[] = [...allTopics, ...(this.#parts.isManagement ? managementTopics : [])];
     for (let gap = false; !signal.aborted; ) {
       try {
-        await this.#read({ topics, gap }, signal);
+        await this.#read({ topics: await this.#topics(signal), gap }, signal);
       } catch (error) {
         if (signal.aborted) return;
-        const isRefused = error instanceof ApiError && error.status === 403;
-        if (isRefused && topics.includes('Node')) {
-          topics = topics.filter((topic) => topic !== 'Node');
-          continue;
-        }
-        if (isRefused) return await this.#poll(signal);
+        if (error instanceof ApiError && error.status === 403) return await this.#poll(signal);
       }
       gap = true;
       this.#broadcast({ state: 'connecting' });
       await sleep(reopenMs, signal);
     }
+  }
+
+  /** Asks for the permission first, since a refused stream would be a denial in the audit log. */
+  async #topics(signal: AbortSignal): Promise<readonly string[]> {
+    if (this.#parts.isManagement) return [...allTopics, ...managementTopics];
+    const body = { Actions: ['read on node'] };
+    const { Answers } = await this.#parts.client().value(routes.aclExplain.may, { body, signal });
+    return allTopics.filter((topic) => topic !== 'Node' || Answers?.[0]?.Allowed);
   }
 
   /** `gap`: events may have been missed since the last stream. */

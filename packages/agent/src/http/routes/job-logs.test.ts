@@ -9,7 +9,7 @@ import { VirtualClock } from '#testing';
 import { jobLogs } from './job-logs.ts';
 
 /** Follows a job whose allocation list goes through `lists`, and returns the allocations whose logs were opened. */
-async function followed(lists: readonly (readonly number[])[], { ends }: { readonly ends: boolean }) {
+async function followed(lists: readonly (readonly number[])[], { ends, ...filter }: { readonly ends: boolean; readonly alloc?: string[]; readonly after?: number }) {
   const clock = new VirtualClock();
   const opened: number[] = [];
   const never = new Promise<never>(() => {});
@@ -31,7 +31,7 @@ async function followed(lists: readonly (readonly number[])[], { ends }: { reado
     },
   };
   const call = {
-    query: { type: 'stdout', follow: true, ended: true },
+    query: { type: 'stdout', follow: true, ended: true, ...filter },
     params: { id: 'web' },
     signal: new AbortController().signal,
     read: () => ({}),
@@ -47,6 +47,10 @@ const range = (count: number): number[] => Array.from({ length: count }, (_, n) 
 test('streams that have ended make room for new allocations, but not for older ones that were skipped', async () => {
   const opened = await followed([range(201), range(202)], { ends: true });
   assert.deepEqual(opened, [...range(201).slice(1).reverse(), 201]);
+});
+
+test('the replacements of selected allocations join a followed log, but older allocations do not', async () => {
+  assert.deepEqual(await followed([range(2), range(3)], { ends: false, alloc: ['1'], after: 1 }), [1, 2]);
 });
 
 test('at most 200 streams are open at a time', async () => {

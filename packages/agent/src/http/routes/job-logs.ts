@@ -200,12 +200,13 @@ function sourcesOf(
   isLive: (allocId: string) => boolean,
 ): LogSource[] {
   const { call } = reading;
-  const { group = '', task = '', tasks = [], type = '', alloc: wanted = [], ended } = call.query;
+  const { group = '', task = '', tasks = [], type = '', alloc: wanted = [], after = Infinity, ended } = call.query;
   const wantedTasks = task === '' ? tasks : [task];
-  const isRun = ({ JobID }: AllocListStub): boolean => call.query.scheduled && JobID !== call.params.id;
+  const isAdded = ({ JobID, CreateIndex }: AllocListStub): boolean =>
+    CreateIndex > after || (call.query.scheduled && JobID !== call.params.id);
   const isWanted = (alloc: AllocListStub): boolean =>
     (group === '' || alloc.TaskGroup === group) &&
-    (wanted.length === 0 || isRun(alloc) || wanted.some((prefix) => alloc.ID.startsWith(prefix))) &&
+    (wanted.length === 0 || isAdded(alloc) || wanted.some((prefix) => alloc.ID.startsWith(prefix))) &&
     (ended || alloc.ClientStatus === 'running' || alloc.ClientStatus === 'pending');
   // Without times, the output of a task that runs or waits to restart follows that of all tasks that have exited.
   const lastExitMs = allocs

@@ -47,6 +47,7 @@ export function ReleaseLogs({
     .map(({ ID }) => ID);
   const scheduled =
     !selected && number === app.Release && (app.Services ?? []).some(({ Schedule }) => Schedule);
+  const after = number === app.Release ? Math.max(0, ...(result.value ?? []).map(({ CreateIndex }) => CreateIndex)) : undefined;
   const search = to('logs/search', { job: app.ID, namespace: app.Namespace, task });
   const options = (app.Releases ?? []).map((each) => ({
     value: String(each.Number),
@@ -81,7 +82,8 @@ export function ReleaseLogs({
             </EmptyState>
           ) : (
             <LogViewer
-              request={{ job, namespace: app.Namespace, allocations, group: '', task, scheduled }}
+              key={number}
+              request={{ job, namespace: app.Namespace, allocations, after, group: '', task, scheduled }}
               searched={{ job: app.ID, alloc: '' }}
               nameOf={(id) => id.slice(0, 4)}
             />

@@ -18,6 +18,8 @@ export interface LogRequest {
   readonly namespace: string;
   /** Empty for all. */
   readonly allocations: readonly string[];
+  /** Adds the allocations that are created after this index, without starting over. */
+  readonly after?: number | undefined;
   readonly group: string;
   readonly task: string;
   /** Bytes to read from the end of each log. */
@@ -60,11 +62,11 @@ export class LogFeed {
 
   /** Resolves when the stream has ended. */
   async read(request: LogRequest): Promise<void> {
-    const { job, namespace, allocations, group, task, back, follow = true, scheduled = false } = request;
+    const { job, namespace, allocations, after, group, task, back, follow = true, scheduled = false } = request;
     const { client, signal, changed } = this.#parts;
     const response = await client.open(routes.overview.logs, {
       params: { id: job },
-      query: { group, task, alloc: allocations, follow, scheduled, bytes: back },
+      query: { group, task, alloc: allocations, follow, scheduled, bytes: back, ...(after && { after }) },
       options: { namespace },
       signal,
     });

@@ -33,7 +33,8 @@ export function useLogs(request: LogRequest): LogsState {
   const [ended, setEnded] = useState(false);
   const buffer = useRef(new LogBuffer()).current;
   const feed = useRef<LogFeed | undefined>(undefined);
-  const key = JSON.stringify(request);
+  // Starting over would lose the lines of a node that has failed.
+  const key = JSON.stringify(request.after ? { ...request, allocations: [], after: 1 } : request);
   const retry = (): void => setAttempt((count) => count + 1);
   useEffect(() => buffer.clear(), [key]);
   // An agent that shuts down ends the stream without an error.

@@ -128,7 +128,7 @@ const idleOutage = (job: Job, route: IngressRoute): Omit<Issue, 'kind' | 'what'>
     alertSeverity: 'low',
   }),
   why: 'it is scaled to zero, or has exited',
-  next: `start it again, or stop the ${isProjectJob(job) ? 'project' : 'job'}`,
+  next: `start it again, or ${isProjectJob(job) ? 'take the project down' : 'stop the job'}`,
   command: statusCommand(job),
   sinceMs: job.SubmitTime / 1e6,
 });

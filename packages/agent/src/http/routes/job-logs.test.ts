@@ -9,7 +9,10 @@ import { VirtualClock } from '#testing';
 import { jobLogs } from './job-logs.ts';
 
 /** Follows a job whose allocation list goes through `lists`, and returns the allocations whose logs were opened. */
-async function followed(lists: readonly (readonly number[])[], { ends, ...filter }: { readonly ends: boolean; readonly alloc?: string[]; readonly after?: number }) {
+async function followed(
+  lists: readonly (readonly number[])[],
+  { ends, ...filter }: { readonly ends: boolean; readonly alloc?: string[]; readonly after?: number },
+) {
   const clock = new VirtualClock();
   const opened: number[] = [];
   const never = new Promise<never>(() => {});

@@ -200,7 +200,15 @@ function sourcesOf(
   isLive: (allocId: string) => boolean,
 ): LogSource[] {
   const { call } = reading;
-  const { group = '', task = '', tasks = [], type = '', alloc: wanted = [], after = Infinity, ended } = call.query;
+  const {
+    group = '',
+    task = '',
+    tasks = [],
+    type = '',
+    alloc: wanted = [],
+    after = Infinity,
+    ended,
+  } = call.query;
   const wantedTasks = task === '' ? tasks : [task];
   const isAdded = ({ JobID, CreateIndex }: AllocListStub): boolean =>
     CreateIndex > after || (call.query.scheduled && JobID !== call.params.id);

@@ -47,7 +47,10 @@ export function ReleaseLogs({
     .map(({ ID }) => ID);
   const scheduled =
     !selected && number === app.Release && (app.Services ?? []).some(({ Schedule }) => Schedule);
-  const after = number === app.Release ? Math.max(0, ...(result.value ?? []).map(({ CreateIndex }) => CreateIndex)) : undefined;
+  const after =
+    number === app.Release
+      ? Math.max(0, ...(result.value ?? []).map(({ CreateIndex }) => CreateIndex))
+      : undefined;
   const search = to('logs/search', { job: app.ID, namespace: app.Namespace, task });
   const options = (app.Releases ?? []).map((each) => ({
     value: String(each.Number),

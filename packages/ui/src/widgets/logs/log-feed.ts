@@ -62,7 +62,17 @@ export class LogFeed {
 
   /** Resolves when the stream has ended. */
   async read(request: LogRequest): Promise<void> {
-    const { job, namespace, allocations, after, group, task, back, follow = true, scheduled = false } = request;
+    const {
+      job,
+      namespace,
+      allocations,
+      after,
+      group,
+      task,
+      back,
+      follow = true,
+      scheduled = false,
+    } = request;
     const { client, signal, changed } = this.#parts;
     const response = await client.open(routes.overview.logs, {
       params: { id: job },

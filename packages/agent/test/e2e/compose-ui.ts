@@ -4,15 +4,16 @@
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync } from 'node:fs';
 import { get } from 'node:http';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import type { Page } from 'playwright-core';
 import { ComposeMachine } from './stage/compose-machine.ts';
 import { eventually, waitTimeoutMs } from './stage/program.ts';
-import { desktop, hasBrowser, phone, TestBrowser } from './ui/browser.ts';
+import { desktop, hasBrowser, phone, type TestBrowser } from './ui/browser.ts';
 import { assertAccessible, replaceText, signedInContext, visit } from './ui/fixture.ts';
+import { startTunneledBrowser } from './ui/tunneled-browser.ts';
 
 const compose = (migration: string): string => `name: shop
 services:
@@ -25,7 +26,7 @@ services:
     command: busybox httpd -f -h /tmp
     mem_limit: 200m
     deploy: { update_config: { monitor: 1s, parallelism: 2 } }
-    environment: { TOKEN: swordfish }
+    environment: { TOKEN: swordfish, URL: "db://u:swordfish@db" }
     depends_on: { migrate: { condition: service_completed_successfully } }
     labels:
       - traefik.enable=true
@@ -115,9 +116,6 @@ async function inviteViewer(machine: ComposeMachine, browser: TestBrowser): Prom
 }
 
 test("a deployer's app in the web UI", { skip: !hasBrowser && 'Chromium is missing' }, async (t) => {
-  // Chromium cancels its requests whenever the host gains an address, such as the link-local one of a container's veth.
-  const addressMode = '/proc/sys/net/ipv6/conf/default/addr_gen_mode';
-  if (existsSync(addressMode)) writeFileSync(addressMode, '1');
   const machine = await ComposeMachine.start({ isDefault: true });
   t.after(() => machine.stop());
   await machine.ok('namespace apply dev');
@@ -125,7 +123,7 @@ test("a deployer's app in the web UI", { skip: !hasBrowser && 'Chromium is missi
   const env = await accept(machine, 'dev', await machine.ok('context invite -deployer=dev dev'));
   const tenant = { cwd: join(machine.directory, 'shop'), env };
   mkdirSync(tenant.cwd);
-  await using browser = await TestBrowser.start('https://127.0.0.1:4649');
+  await using browser = await startTunneledBrowser(t, machine.directory);
   const page = await (await signedInContext({ browser }, tokenOf(env.SERAI_CONTEXT))).newPage();
   page.setDefaultTimeout(waitTimeoutMs);
   const main = page.getByRole('main');
@@ -217,17 +215,22 @@ test("a deployer's app in the web UI", { skip: !hasBrowser && 'Chromium is missi
     await press('Edit TOKEN');
     await page.getByLabel('New value').fill('rotated');
     await confirm('Save and roll out');
+    await page.getByRole('dialog').getByText('is also in URL: set them together').waitFor();
+    await page.getByLabel('Change in the same rollout').selectOption('URL');
+    await page.getByLabel('URL', { exact: true }).fill('db://u:rotated@db');
+    await confirm('Save and roll out');
     await sees(/Live\s*edited in the cluster/);
     await review(page, 'environment');
     assert.equal(await token(), 'rotated');
     await follow('Releases');
-    await sees('web: TOKEN changed');
+    await sees(/web: TOKEN.* URL changed/);
     assert.equal(await main.getByRole('button', { name: 'Roll back' }).count(), 0);
     machine.file('shop/compose.yaml', compose('echo again'));
     await machine.ok('compose up', tenant);
     await sees(/Release 4\s*Successful/);
     await press('Roll back to release 1');
-    await confirm('Roll back');
+    await page.locator('dialog [type=submit][aria-disabled=false]:focus').waitFor();
+    await page.keyboard.press('Enter');
     await sees(/Release 5\s*Successful/);
     await review(page, 'releases');
     await follow('Overview');
@@ -292,6 +295,16 @@ test("a deployer's app in the web UI", { skip: !hasBrowser && 'Chromium is missi
     await follow('Operations');
     await sees('Scaling of project shop');
     await review(page, 'operations');
+  });
+
+  await t.test("a value that a colleague sets meanwhile isn't overwritten", async () => {
+    await visit(page, 'apps/shop@dev/environment');
+    await press('Edit URL');
+    await page.getByLabel('New value').fill('mine');
+    await machine.ok('compose env set URL=theirs', tenant);
+    await page.getByRole('dialog').getByText('This changed after you opened the dialog').waitFor();
+    assert.ok(await page.getByRole('button', { name: 'Save and roll out' }).isDisabled());
+    await press('Cancel');
   });
 
   await t.test("the job list is readable, and another namespace's app is not", async () => {

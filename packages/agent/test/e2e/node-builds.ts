@@ -265,7 +265,7 @@ test('a node that is unknown, drained or full is unavailable', nightly, async ()
 });
 
 test('a cache that is three quarters full is emptied before a build', nightly, async () => {
-  await machine.build(blog, 'RUN --mount=type=cache,target=/c dd if=/dev/zero of=/c/big bs=1M count=85');
+  await machine.build(blog, 'RUN --mount=type=cache,target=/c dd if=/dev/zero of=/c/big bs=1M count=100');
   await machine.build(blog, 'RUN --mount=type=cache,target=/c test ! -e /c/big');
   assert.doesNotMatch(machine.log, /empty cache/);
 });

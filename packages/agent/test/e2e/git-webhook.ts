@@ -86,6 +86,8 @@ test('a webhook needs a host that the operator names, and shows its secret once'
 });
 
 test('only the secret starts a sync, and a denial does not tell whether the source exists', async (t) => {
+  // This waits for the sync that the last webhook has started.
+  await machine.ok('git sync dev');
   const commit = shop.push('two', { 'site/index.html': 'two' });
   const denied = await deliver(signed(), { path: '/v1/git/hook/unknown' });
   assert.match(denied, /^401 /);

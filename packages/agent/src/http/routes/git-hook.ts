@@ -21,7 +21,7 @@ export const gitSourceHandlers: HandlersOf<typeof routes.gitSources> = {
     receiving.enter('write');
     try {
       const Delivery = {
-        Body: await buffer(call.bodyStream()),
+        Body: (await buffer(call.bodyStream())).toString('base64'),
         HubSignature: header('x-hub-signature-256'),
         Token: header('x-gitlab-token'),
         MessageID: header('webhook-id'),

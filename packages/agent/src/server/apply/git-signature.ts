@@ -18,7 +18,7 @@ const isSame = (given: string, expected: string): boolean => timingSafeEqual(dig
  */
 export function provesSecret(delivery: GitDelivery, secret: string): boolean {
   const { HubSignature, Token, MessageID, Timestamp, Signatures } = delivery;
-  const body = delivery.Body ?? new Uint8Array();
+  const body = Buffer.from(delivery.Body ?? '', 'base64');
   const hub = createHmac('sha256', secret).update(body).digest('hex');
   const key = Buffer.from(secret.replace(/^whsec_/, ''), 'base64');
   const standard = createHmac('sha256', key)

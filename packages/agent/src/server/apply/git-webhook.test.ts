@@ -9,7 +9,7 @@ import { provesSecret } from './git-signature.ts';
 import { SyncRequests } from './git-sync-requests.ts';
 
 const proves = (secret: string, body: string, headers: Partial<GitDelivery>): boolean =>
-  provesSecret(make(GitDelivery, { Body: Buffer.from(body), ...headers }), secret);
+  provesSecret(make(GitDelivery, { Body: btoa(body), ...headers }), secret);
 
 test("GitHub's published signature holds only for its secret and body", () => {
   const secret = "It's a Secret to Everybody";

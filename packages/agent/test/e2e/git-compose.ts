@@ -77,10 +77,7 @@ test('a new project names what its policy lacks and its missing values, and is t
   await shop.serves('one');
   assert.equal(released.Release, 1);
   assert.match(released.Log, /\.env is not read/);
-  assert.equal(
-    await machine.ok('compose exec -i=false web busybox printenv PASSWORD', deployer),
-    `${password}\n`,
-  );
+  assert.match(await machine.ok('compose exec -i=false web busybox env', deployer), new RegExp(`^PASSWORD=${password}$`, 'm'));
   assert.doesNotMatch(await attention(), /Git source/);
 });
 

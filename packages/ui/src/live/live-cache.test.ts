@@ -29,8 +29,10 @@ test("a page's initial data is requested once, and the event stream starts after
       await answer.promise;
       return { value: [], meta: { Index: 7, NextToken: '' } };
     },
-    open: async (_: unknown, { query }: { query: { index: string } }) => {
-      requested.push(`events from ${query.index}`);
+    // The token may not read nodes, so asking for their events would be denied.
+    value: async () => ({ Answers: [{ Allowed: false }] }),
+    open: async (_: unknown, { query }: { query: { index: string; topic: string[] } }) => {
+      requested.push(query.topic.includes('Node') ? 'a denial' : `events from ${query.index}`);
       return {
         textChunks: () => ({ [Symbol.asyncIterator]: () => ({ next: () => new Promise(() => {}) }) }),
       };

@@ -169,7 +169,7 @@ class Attempt {
         return undefined;
       throw new AppError(
         'unavailable',
-        `node "${node}" can't build now: it must be ready and eligible, have 256 MB of memory free, and have plugin "build" enabled. See "serai node status"`,
+        `node "${node}" can't build now: it must be ready and eligible, have 256 MB of memory free, and have plugin "build" enabled`,
       );
     });
     if (found) return found;

@@ -15,7 +15,7 @@ export const hasBindMount = (dockerfile: string): boolean =>
  * only the names of arguments, so `ENV X=$VERSION` would keep an old value.
  */
 export function withArgumentKeys(dockerfile: string, args: Readonly<Record<string, string>>): string {
-  const namesIn = (text: string): string[] => text.match(/[\w.-]+/g)?.slice(1) ?? [];
+  const namesIn = (text: string): string[] => text.match(/(?<![=\w.-])[\w.-]+/g)?.slice(1) ?? [];
   let globals = '';
   let isInStage = false;
   let documentEnd = 0;

@@ -317,6 +317,7 @@ test(
       code: 'invalid',
       message: /took more than 4s/,
     });
+    await machine.configure('disk_mb = 192\ntimeout = "20s"');
     // This caller can't remove its job.
     const client = Object.create(shop.client, {
       value: {

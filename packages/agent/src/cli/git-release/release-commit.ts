@@ -138,7 +138,11 @@ function sessionOf(request: GitReleaseRequest, around: Surroundings, log: Releas
   const { namespace, compose, source } = request;
   const { root, client, address, clock, signal } = around;
   const session: UpSession = {
-    ...{ client, address, clock, signal, namespace },
+    client,
+    address,
+    clock,
+    signal,
+    namespace,
     cwd: root,
     env: process.env,
     suggested: (words) => `serai compose ${words}`,

@@ -77,7 +77,10 @@ test('a new project names what its policy lacks and its missing values, and is t
   await shop.serves('one');
   assert.equal(released.Release, 1);
   assert.match(released.Log, /\.env is not read/);
-  assert.match(await machine.ok('compose exec -i=false web busybox env', deployer), new RegExp(`^PASSWORD=${password}$`, 'm'));
+  assert.match(
+    await machine.ok('compose exec -i=false web busybox env', deployer),
+    new RegExp(`^PASSWORD=${password}$`, 'm'),
+  );
   assert.doesNotMatch(await attention(), /Git source/);
 });
 
@@ -126,7 +129,9 @@ test('the removal of a service waits for consent to exactly that commit', async 
   assert.deepEqual((await history()).slice(0, 2), ['three released', 'two superseded']);
 });
 
-test('neither a sync nor the next commit undoes a rollback without consent', { skip: skipUnlessNightly() }, async () => {
+test('neither a sync nor the next commit undoes a rollback without consent', {
+  skip: skipUnlessNightly(),
+}, async () => {
   await machine.ok('compose rollback', deployer);
   assert.match(await exits(2, 'git sync dev', deployer), /Held: project shop runs release 3, a rollback/);
   shop.push('four', { 'compose.yaml': compose(worker), 'site/index.html': 'four' });
@@ -143,7 +148,9 @@ test('neither a sync nor the next commit undoes a rollback without consent', { s
   await shop.serves('four');
 });
 
-test('a value that only a release can change is released by itself', { skip: skipUnlessNightly() }, async () => {
+test('a value that only a release can change is released by itself', {
+  skip: skipUnlessNightly(),
+}, async () => {
   const commit = shop.git('rev-parse', 'HEAD');
   await machine.ok('ingress reserve -namespace=dev moved.test');
   await exits(2, 'compose env set DOMAIN=moved.test', deployer);

@@ -6,8 +6,8 @@ import { basename, join, resolve } from 'node:path';
 import { AppError } from '#base';
 import { type ComposeProject, composeNames, findComposeFiles, projectFiles, requireInside } from '#compose';
 import { everyCheckout, type GitReleaseRequest } from '#model';
-import { parseFlags } from '../flags.ts';
 import { composeProjectFlags, readComposeProject } from '../commands/compose/project.ts';
+import { parseFlags } from '../flags.ts';
 
 /** Reads a checkout's project. `values` take the place of the shell's environment. @throws AppError */
 export async function readCheckout(

@@ -16,7 +16,17 @@ import {
 } from '@serai/api';
 import { AppError, must } from '#base';
 import { equalObjects } from '#model';
-import { aclPolicy, aclToken, deleteGitSource, type GitSourceRow, gitOverride, type StateReader, type Tx, withGitRetry, gitSourceView } from '#state';
+import {
+  aclPolicy,
+  aclToken,
+  deleteGitSource,
+  type GitSourceRow,
+  gitOverride,
+  gitSourceView,
+  type StateReader,
+  type Tx,
+  withGitRetry,
+} from '#state';
 import type { AccessGuard } from '../authz/guard.ts';
 import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
 import { queryMetaAt } from '../core/query.ts';

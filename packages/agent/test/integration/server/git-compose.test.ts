@@ -24,8 +24,8 @@ import { must, systemClock } from '#base';
 import type { GitReleaseReport } from '#model';
 import { type ComposeCheckout, noAcls } from '#server';
 import { FakeRpc, healthyOutcome, mockNode, seraiAttributes, TestCluster, testHttp } from '#testing';
-import { releaseCommit } from '../../../src/cli/git-release/release-commit.ts';
 import { NodeTransport } from '../../../src/cli/connection/node-transport.ts';
+import { releaseCommit } from '../../../src/cli/git-release/release-commit.ts';
 
 const guide = readFileSync(new URL('../../../../../docs/guides/apply.md', import.meta.url), 'utf8');
 const web = `web: { image: "app:1", network_mode: none, environment: { KEY: "\${KEY:?}" } }`;
@@ -41,23 +41,41 @@ test("the guide's policy releases a project, once it has its values and consent 
       reported = reported.then(() => onReport(each));
     };
     const client = new ApiClient({ token: request.token }, { transport: transport.send });
-    await releaseCommit(request, { root, client, address: 'unix:///api.sock', clock: systemClock, signal, report });
+    await releaseCommit(request, {
+      root,
+      client,
+      address: 'unix:///api.sock',
+      clock: systemClock,
+      signal,
+      report,
+    });
     await reported;
   };
   const checkout = { subject: '', release, remove: async () => {} };
   const cluster = await TestCluster.start(t, {
     options: { acl: { ...noAcls, enabled: true } },
-    dependencies: { readGitSource: async (known) => ({ commit, ...(known.knownCommit !== commit && { checkout }) }) },
+    dependencies: {
+      readGitSource: async (known) => ({ commit, ...(known.knownCommit !== commit && { checkout }) }),
+    },
   });
   const { port } = await testHttp(t, { dependencies: { rpc: cluster.rpc } });
   const transport = new NodeTransport({ address: `http://127.0.0.1:${port}` });
   t.after(() => transport.close());
-  const node = await cluster.addNode({ Attributes: { ...mockNode().Attributes, ...seraiAttributes, 'driver.docker': '1' } });
+  const node = await cluster.addNode({
+    Attributes: { ...mockNode().Attributes, ...seraiAttributes, 'driver.docker': '1' },
+  });
   node.outcome = () => healthyOutcome;
   const pulled = { References: [`sha256:${'1'.repeat(64)}`], Volumes: null, Error: '' };
-  const caller = cluster.server.localCaller({ reverse: new FakeRpc().on(ClientAllocations_PullImage, () => pulled) });
+  const caller = cluster.server.localCaller({
+    reverse: new FakeRpc().on(ClientAllocations_PullImage, () => pulled),
+  });
   t.after(() => caller.stop());
-  const ready = { Region: 'global', NodeID: node.id, Status: 'ready', AuthToken: cluster.state.node(node.id)?.SecretID ?? '' };
+  const ready = {
+    Region: 'global',
+    NodeID: node.id,
+    Status: 'ready',
+    AuthToken: cluster.state.node(node.id)?.SecretID ?? '',
+  };
   await caller.call(Node_UpdateStatus, make(Node_UpdateStatus.request, ready));
 
   const AuthToken = (await cluster.call(ACL_Bootstrap, {})).Tokens?.[0]?.SecretID ?? '';
@@ -79,7 +97,11 @@ test("the guide's policy releases a project, once it has its values and consent 
   };
 
   const first = push('a', `${web}, worker: { image: "app:1", network_mode: none }`);
-  const Source = make(GitSourceSpec, { URL: 'https://git.invalid/shop.git', Policies: ['shop'], Interval: 5e9 });
+  const Source = make(GitSourceSpec, {
+    URL: 'https://git.invalid/shop.git',
+    Policies: ['shop'],
+    Interval: 5e9,
+  });
   await cluster.call(GitSource_Put, { AuthToken, Name: 'shop', Source });
   assert.deepEqual((await first).MissingValues, ['KEY'], (await first).Reason);
   await cluster.call(Project_Env, { AuthToken, JobID: 'shop', Items: { KEY: 'correct-horse' } });
@@ -92,5 +114,8 @@ test("the guide's policy releases a project, once it has its values and consent 
   assert.deepEqual([accepted.State, accepted.Release], ['released', 2], accepted.Reason);
   assert.equal(cluster.state.job('default', 'shop')?.TaskGroups?.length, 1);
 
-  assert.match((await push('c', `${web}, built: { build: ., network_mode: none }`)).Reason, /-build-node=NODE shop/);
+  assert.match(
+    (await push('c', `${web}, built: { build: ., network_mode: none }`)).Reason,
+    /-build-node=NODE shop/,
+  );
 });

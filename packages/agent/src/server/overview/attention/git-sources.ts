@@ -1,7 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import type { GitCommit } from '@serai/api';
-import { type GitSourceRow, type StateReader, acceptCommand, gitSourceView, troubledCommit, unblockCommand } from '#state';
+import {
+  acceptCommand,
+  type GitSourceRow,
+  gitSourceView,
+  type StateReader,
+  troubledCommit,
+  unblockCommand,
+} from '#state';
 import type { Issue } from './issue.ts';
 import { ofKind } from './kinds.ts';
 

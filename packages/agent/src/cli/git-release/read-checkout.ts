@@ -20,7 +20,7 @@ export async function readCheckout(
   const given = compose.Files?.length ? compose.Files : found;
   if (given.length === 0 || !existsSync(cwd))
     throw new AppError('invalid', `the repository has no compose.yaml in ${path || 'its root directory'}`);
-  for (const name of compose.EnvFiles ?? []) requireInside(root, resolve(cwd, name));
+  const envFiles = (compose.EnvFiles ?? []).map((name) => requireInside(root, resolve(cwd, name)));
 
   const { flags } = parseFlags(composeProjectFlags, [
     `-project-name=${compose.ProjectName}`,
@@ -28,7 +28,7 @@ export async function readCheckout(
   ]);
   // A committed .env usually has the values for development.
   const env = { ...values, PWD: cwd, COMPOSE_DISABLE_ENV_FILE: '1' };
-  const { readFile } = projectFiles(cwd, {}, root);
+  const { readFile } = projectFiles(cwd, {}, { root, envFiles });
   const read = await readComposeProject(
     { cwd, env, readInput: async (name) => readFile(name) },
     flags,
@@ -38,7 +38,7 @@ export async function readCheckout(
   const directory = read.files?.absolute('.') ?? cwd;
   const source = {
     ...read,
-    files: projectFiles(directory, read.variables ?? {}, root),
+    files: projectFiles(directory, read.variables ?? {}, { root, envFiles }),
     directoryName: directory === root ? repository : basename(directory),
     profiles: compose.Profiles ?? [],
     // All of its files are in Git, whichever server has checked them out.

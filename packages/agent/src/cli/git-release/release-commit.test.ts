@@ -18,7 +18,9 @@ function read(t: TestContext, files: Record<string, string>, compose: Partial<Gi
   mkdirSync(root);
   writeFileSync(join(outside, 'x'), 'A=1');
   symlinkSync(outside, join(root, 'link'));
-  for (const [name, text] of Object.entries(files)) writeFileSync(join(root, name), text);
+  for (const [name, text] of Object.entries(files))
+    if (name.endsWith('/')) mkdirSync(join(root, name), { recursive: true });
+    else writeFileSync(join(root, name), text);
   const names = { source: 'git', namespace: 'dev', token: '', commit: '', repository: 'shop', path: '' };
   const request = { ...names, compose: make(GitCompose, compose), values: {}, losses: [], accepted: [] };
   return readCheckout(root, request, {});
@@ -34,6 +36,24 @@ test('a checkout is named after its repository, and reads only the env files tha
   assert.deepEqual([source.names?.job, missingVariables(source)], ['shop', ['A', 'B', 'C']]);
   const named = await read(t, files, { EnvFiles: ['.env'], ProjectName: 'other' });
   assert.deepEqual([named.names?.job, missingVariables(named)], ['other', ['B', 'C']]);
+});
+
+test("a service's env_file is a committed .env only if its source names that", async (t) => {
+  const files = { 'compose.yaml': service('env_file: .env'), '.env': 'PASSWORD=dev' };
+  assert.equal((await read(t, files)).files?.envFile('.env'), undefined);
+  assert.deepEqual(
+    { ...(await read(t, files, { EnvFiles: ['.env'] })).files?.envFile('.env') },
+    { PASSWORD: 'dev' },
+  );
+});
+
+test('a submodule is not mounted as an empty directory', async (t) => {
+  const source = await read(t, {
+    'compose.yaml': service('volumes: ["./site:/site:ro"]'),
+    'site/theme/': '',
+  });
+  const pushed = { images: new Map(), files: new Map() };
+  assert.throws(() => convertCompose({ ...source, pushed }), /site\/theme is a Git submodule/);
 });
 
 test('no key, link or setting reads a file outside the repository', async (t) => {

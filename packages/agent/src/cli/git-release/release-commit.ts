@@ -42,7 +42,7 @@ class Blocked extends Error {
 /** Builds and submits a commit's release, or reports why not. */
 export async function releaseCommit(request: GitReleaseRequest, around: Surroundings): Promise<void> {
   const log = new ReleaseLog((text) => around.report({ kind: 'log', text }));
-  log.conceal([request.token, ...Object.values(request.values)]);
+  log.conceal([request.token, ...Object.values(request.values).filter((value) => value !== request.source)]);
   log.line(`==> Reading commit ${request.commit.slice(0, 12)}`);
   try {
     const session = sessionOf(request, around, log);
@@ -56,7 +56,9 @@ export async function releaseCommit(request: GitReleaseRequest, around: Surround
     throw new AppError(hasNodes ? 'invalid' : 'unavailable', lines.join('\n').trim());
   } catch (error) {
     log.flush();
-    const refusal = error instanceof Blocked ? error.refusal : failureOf(error);
+    // It has only names, which the job shows too.
+    if (error instanceof Blocked) return around.report({ kind: 'refused', refusal: error.refusal });
+    const refusal = failureOf(error);
     const Reason = log.redacted(refusal.Reason).replaceAll(`${around.root}/`, '');
     around.report({ kind: 'refused', refusal: { ...refusal, Reason } });
   }
@@ -99,7 +101,7 @@ async function readWithValues(
 
   const read = first.length > 0 ? await readCheckout(root, request, Object.fromEntries(first)) : ofFiles;
   const source = await withClusterValues(session, read);
-  log.conceal(concealedValues(source));
+  log.conceal(concealedValues(source).filter((value) => value !== request.source));
   const MissingValues = missingVariables(source);
   if (MissingValues.length === 0) return source;
   throw new Blocked({ MissingValues, Reason: `the cluster has no value for ${MissingValues.join(', ')}` });
@@ -153,7 +155,7 @@ function sessionOf(request: GitReleaseRequest, around: Surroundings, log: Releas
       for (const { text } of shownFindings(findings, { verbose: false })) session.note(text);
     },
     confirm: async (losses) => {
-      const Losses = [...request.losses, ...losses.map(({ text }) => log.redacted(text))];
+      const Losses = [...request.losses, ...losses.map(({ text }) => text.replaceAll(`${root}/`, ''))];
       if (Losses.some((text) => !request.accepted.includes(text)))
         throw new Blocked({ Losses, Reason: Losses.join('\n') });
     },

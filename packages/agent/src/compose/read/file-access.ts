@@ -53,10 +53,16 @@ export interface ComposeFileAccess {
   readonly localVariable?: (name: string) => string | undefined;
 }
 
+/** The checkout of a Git source, outside which nothing is read. */
+export interface Repository {
+  readonly root: string;
+  /** The absolute paths of the env files that the source names. */
+  readonly envFiles: readonly string[];
+}
+
 /** Access to a Compose project's files, including those that `extends` and `include` name. */
 export interface ComposeProjectFiles extends ComposeFileAccess {
-  /** The directory outside which nothing is read, if there is one. */
-  readonly root?: string | undefined;
+  readonly repository?: Repository | undefined;
   /** @throws AppError, `not-found` if the file does not exist */
   readonly readFile: (path: string) => string;
 }

@@ -19,7 +19,7 @@ import { homedir } from 'node:os';
 import { basename, delimiter, dirname, join, relative, resolve } from 'node:path';
 import { AppError, decodeTextFile } from '#base';
 import { checkVariableCount, parseEnvFile } from './env-file.ts';
-import type { ComposeProjectFiles } from './file-access.ts';
+import type { ComposeProjectFiles, Repository } from './file-access.ts';
 
 /** Maximum size in bytes of a file of a Compose project that is read as text, for the job's variable. Larger files are copied or mounted. */
 const maxEmbeddedBytes = 64 * 1024;
@@ -164,11 +164,31 @@ export function requireInside(root: string, path: string): string {
   );
 }
 
+/** Git has no empty directories, so one in a checkout stands for a submodule. @throws AppError `invalid` */
+export function rejectSubmodule(directory: string): void {
+  if (readdirSync(directory).length === 0)
+    throw new AppError(
+      'invalid',
+      `${directory} is a Git submodule, which is not fetched: commit its files instead`,
+    );
+}
+
+function rejectSubmodulesIn(directory: string): void {
+  rejectSubmodule(directory);
+  for (const entry of readdirSync(directory, { withFileTypes: true }))
+    if (entry.isDirectory()) rejectSubmodulesIn(join(directory, entry.name));
+}
+
 /**
  * Returns access to the files that a Compose file in `directory` names. `values` are interpolated in env files. With
- * `root`, nothing outside that directory is read.
+ * `repository`, nothing outside that is read.
  */
-export function projectFiles(directory: string, values: Variables, root?: string): ComposeProjectFiles {
+export function projectFiles(
+  directory: string,
+  values: Variables,
+  repository?: Repository,
+): ComposeProjectFiles {
+  const root = repository?.root;
   const absolute = (path: string): string => resolve(directory, path.replace(/^~(?=\/|$)/, homedir()));
   const envFiles = new Map<string, string[]>();
   const readable = (path: string): string => (root ? requireInside(root, absolute(path)) : absolute(path));
@@ -176,10 +196,12 @@ export function projectFiles(directory: string, values: Variables, root?: string
   const isOfNode = (path: string): boolean => Boolean(root && path.startsWith('/') && !isBelow(root, path));
   return {
     absolute,
-    root,
+    repository,
     readFile: (path) => readText(readable(path)),
     envFile: (path, isRaw, scope) => {
-      const found = existsSync(readable(path)) ? readText(absolute(path)) : undefined;
+      // A committed .env usually has the values for development.
+      const isIgnored = basename(path) === '.env' && repository?.envFiles.includes(absolute(path)) === false;
+      const found = existsSync(readable(path)) && !isIgnored ? readText(absolute(path)) : undefined;
       const text = scope?.textOf?.(found) ?? found;
       if (text === undefined) return undefined;
       const known = { ...scope?.cluster, ...values };
@@ -203,6 +225,7 @@ export function projectFiles(directory: string, values: Variables, root?: string
     localFile: (path) => {
       if (isOfNode(path) || !existsSync(readable(path))) return undefined;
       const found = statSync(absolute(path));
+      if (repository && found.isDirectory()) rejectSubmodulesIn(absolute(path));
       // Files in /proc have size 0.
       const isSmall = found.isFile() && found.size > 0 && found.size <= maxEmbeddedBytes;
       const empty = found.isFile() && found.size === 0 ? Buffer.alloc(0) : undefined;

@@ -7,6 +7,7 @@ import { AppError } from '#base';
 import { DockerIgnore, listFiles, type PackedEntry } from '#images';
 import { buildInputs } from '#model';
 import type { ComposeBuild } from '../convert/service-context.ts';
+import { rejectSubmodule } from '../read/project.ts';
 import { hasBindMount, withArgumentKeys } from './node-build-cache.ts';
 
 /** Maximum size in bytes of a Dockerfile or `.dockerignore` that is built on a node. A larger one fails the build. */
@@ -82,6 +83,7 @@ export async function listBuildInputs(build: ComposeBuild, root: string): Promis
   const kept = listed.filter(
     (entry) => !isIgnored(entry.path) || files.some((each) => each.path.startsWith(`${entry.path}/`)),
   );
+  for (const entry of files) if (entry.kind === 'directory') rejectSubmodule(entry.source);
   return [
     // A checkout's umask must not show in the image.
     ...kept.map((entry) => ({ ...entry, mode: entry.mode & 0o100 ? entry.mode | 0o755 : 0o644 })),

@@ -50,7 +50,7 @@ export async function withClusterValues(
   return {
     ...completed,
     ...env,
-    files: projectFiles(source.files.absolute('.'), env.variables, source.files.root),
+    files: projectFiles(source.files.absolute('.'), env.variables, source.files.repository),
   };
 }
 

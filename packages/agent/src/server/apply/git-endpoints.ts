@@ -5,6 +5,7 @@ import {
   ACL_DeleteTokens,
   ACL_UpsertTokens,
   ACLToken,
+  GitCompose,
   GitSource,
   GitSource_Delete,
   GitSource_Get,
@@ -23,6 +24,7 @@ import {
   type GitSourceRow,
   gitOverride,
   gitSourceView,
+  hasAppliedObjects,
   type StateReader,
   type Tx,
   withGitRetry,
@@ -32,7 +34,12 @@ import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
 import { queryMetaAt } from '../core/query.ts';
 import { openGitSecrets, sealGitSecrets } from '../keyring/git-secrets.ts';
 import type { ApplyContext } from './context.ts';
-import { checkGitSourceSpec } from './git-settings.ts';
+import {
+  areServersUpgraded,
+  checkGitSourceSpec,
+  namesCompose,
+  requireUpgradedServers,
+} from './git-settings.ts';
 import { gitWebhookEndpoints } from './git-webhook.ts';
 import { rejectInvalidObject } from './kind.ts';
 
@@ -120,6 +127,27 @@ const releaseSettings = ({ Path, AccessorID, Compose }: GitSourceRow): string =>
       .sort(),
   ]);
 
+/** Until all servers are upgraded, a new source applies only job files. */
+const newSource = (tx: Tx, Name: string): GitSource =>
+  make(GitSource, {
+    Name,
+    CreateIndex: tx.index,
+    ...(areServersUpgraded(tx) && { Compose: make(GitCompose, {}) }),
+  });
+
+/** Lets a source that has released nothing find out again what its files are, once it follows other ones. */
+function undecided(source: GitSourceRow, { URL, Branch, Path }: GitSourceSpec): GitSourceRow {
+  const { Commits, Project: _project, KnownRelease: _known, ...rest } = source;
+  const isSame = URL === source.URL && Branch === source.Branch && Path === source.Path;
+  return isSame || source.KnownRelease || Commits?.some(({ OperationID }) => OperationID) ? source : rest;
+}
+
+function checkComposeSource(state: StateReader, before: GitSourceRow | undefined): void {
+  requireUpgradedServers(state, 'a Compose project');
+  if (before && hasAppliedObjects(state, before))
+    rejectInvalidObject(['this source applies job files: create another one for the Compose project']);
+}
+
 async function putSource(
   context: ApplyContext,
   { Name, Source, AuthToken }: Args<typeof GitSource_Put>,
@@ -127,6 +155,7 @@ async function putSource(
   const { store, writes, keyring, options } = context;
   const spec = checkGitSourceSpec(Name, Source, options.acl.enabled);
   const before = replacedSource(store.snapshot(), Name, spec);
+  if (namesCompose(spec)) checkComposeSource(store.snapshot(), before);
   const old = before && openGitSecrets(keyring, before);
   const known = before && aclToken(store.snapshot(), before.AccessorID);
   const keepsToken =
@@ -149,7 +178,7 @@ async function putSource(
       // They may have been set since the source was read.
       const { Values, Webhook } = stored ? openGitSecrets(keyring, stored) : {};
       const row = {
-        ...(stored ?? make(GitSource, { Name, CreateIndex: tx.index })),
+        ...(stored ? undecided(stored, spec) : newSource(tx, Name)),
         ...settings,
         // Another branch need not descend from what was applied.
         ...((before?.URL !== spec.URL || before.Branch !== spec.Branch) && { AppliedCommit: '' }),

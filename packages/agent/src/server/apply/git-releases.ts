@@ -4,17 +4,24 @@
 import { type GitCommit, GitCompose, isOperationOpen, make } from '@serai/api';
 import { AppError, poll, Semaphore, type TaskSet } from '#base';
 import type { GitReleaseRefusal, GitReleaseReport, GitReleaseRequest } from '#model';
-import { awaitsGitRelease, type GitSourceRow, gitOverride, type StateReader, withGitCommit } from '#state';
+import {
+  awaitsGitRelease,
+  type GitSourceRow,
+  gitOverride,
+  type StateReader,
+  withGitCommit,
+  withGitProject,
+} from '#state';
 import { openGitSecrets } from '../keyring/git-secrets.ts';
 import type { ApplyContext, ComposeCheckout } from './context.ts';
-import { boundedReason, logTail, releaseObstacle, settleGitRelease } from './git-results.ts';
+import { boundedReason, logTail, releaseObstacle, renameObstacle, settleGitRelease } from './git-results.ts';
 
 /** Maximum number of commits that the leader builds at once. Others stay queued. */
 const maxConcurrentGitBuilds = 4;
 /** Interval at which a running build's log is stored, in milliseconds. */
 const storeLogMs = 3_000;
-/** Longest time in milliseconds before a commit is tried again after an outage. */
-const outageRetryMs = 30_000;
+/** Milliseconds before a commit is tried again after an outage: a quarter of its age, within these bounds. */
+const outageRetry = { minMs: 30_000, maxMs: 600_000 } as const;
 
 /** The work on one commit of a source, until its release is submitted or refused. */
 interface Attempt {
@@ -77,7 +84,11 @@ export class GitReleases {
 
   /** Delays the next attempt of a source, in case this one meets an outage. */
   postpone(name: string): void {
-    this.#retryAtMs.set(name, this.#context.clock.monotonicMs() + outageRetryMs);
+    const { clock, store } = this.#context;
+    const [newest] = store.snapshot().get('gitSources', name)?.Commits ?? [];
+    const ageMs = awaitsGitRelease(newest) ? clock.nowMs() - Date.parse(newest.Fetched) : 0;
+    const waitMs = Math.min(Math.max(ageMs / 4, outageRetry.minMs), outageRetry.maxMs);
+    this.#retryAtMs.set(name, clock.monotonicMs() + waitMs);
   }
 
   /** Begins to release a source's newest commit if that waits for this checkout, which is removed in the end. */
@@ -150,7 +161,7 @@ export class GitReleases {
     };
     await checkout.release(this.#requestFor(source), { signal, onReport }).catch((error: unknown) => {
       const { code, message } = AppError.from(error);
-      refusal ??= { State: code === 'limit' ? 'failed' : 'queued', Reason: message };
+      refusal ??= { State: code === 'limit' || code === 'conflict' ? 'failed' : 'queued', Reason: message };
     });
 
     await this.#context.writes.write('record Git build', (tx) => {
@@ -167,11 +178,15 @@ export class GitReleases {
   /** Records which project a source releases. @throws AppError if it may not */
   async #claimProject(name: string, attempt: Attempt, Project: string): Promise<void> {
     let obstacle: string | undefined;
+    // Another name is the commit's fault. The rest can be fixed without a new commit.
+    let code: 'denied' | 'conflict' = 'denied';
     await this.#change(name, attempt, (row, _, state) => {
-      obstacle = releaseObstacle(this.#context, state, { ...row, Project });
-      return obstacle || row.Project === Project ? row : withProject(row, Project);
+      const rename = renameObstacle(row, Project);
+      if (rename) code = 'conflict';
+      obstacle = rename ?? releaseObstacle(this.#context, state, { ...row, Project });
+      return obstacle || row.Project === Project ? row : withGitProject(state, row, Project);
     });
-    if (obstacle) throw new AppError('denied', obstacle);
+    if (obstacle) throw new AppError(code, obstacle);
   }
 
   #requestFor(source: GitSourceRow): GitReleaseRequest {
@@ -216,12 +231,6 @@ function isCurrent({ number, isBuilding }: Attempt, source: GitSourceRow | undef
   if (!source || source.Paused || newest?.Number !== number) return false;
   return isBuilding ? newest.State !== 'queued' : awaitsGitRelease(newest);
 }
-
-/** What someone has done to another project says nothing about this one. */
-const withProject = ({ KnownRelease: _, ...source }: GitSourceRow, Project: string): GitSourceRow => ({
-  ...source,
-  Project,
-});
 
 function resultOf(refusal: GitReleaseRefusal | undefined, nowIso: string): Partial<GitCommit> {
   const { State = 'queued', Reason = 'its process was interrupted', ...details } = refusal ?? {};

@@ -32,6 +32,15 @@ export const logTail = (log: string): string =>
 export const boundedReason = (text: string): string =>
   text.length > maxGitReasonLength ? `${text.slice(0, maxGitReasonLength).toWellFormed()}…` : text;
 
+/** Says why a commit may not turn a source to another project, which would run beside the old one with empty volumes. */
+export function renameObstacle(
+  { Name, Project, KnownRelease, Compose }: GitSourceRow,
+  wanted: string,
+): string | undefined {
+  if (!KnownRelease || Project === wanted || Compose?.ProjectName) return undefined;
+  return `its files name project ${wanted}, but the source releases ${Project}: choose one with "serai git update -project-name=NAME ${Name}"`;
+}
+
 /** Says why a source can't release its project, whatever the commit, or returns undefined. */
 export function releaseObstacle(
   { authorizer, keyring }: ApplyContext,

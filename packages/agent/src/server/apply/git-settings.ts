@@ -3,6 +3,7 @@
 
 import type { GitCompose, GitSourceSpec } from '@serai/api';
 import { isLoopbackHost } from '#base';
+import { currentSchemaVersion, type StateReader, schemaVersion } from '#state';
 import { rejectInvalidObject } from './kind.ts';
 
 /** Maximum size in characters of a Git source's settings together, as JSON. */
@@ -19,6 +20,15 @@ const publicKey = /(?:ssh|ecdsa|sk)-\S{1,64} AAAA|-----BEGIN PGP PUBLIC KEY BLOC
 export function requireProtectedPassword(url: string, password: string): void {
   if (password !== '' && url.startsWith('http://') && !isLoopbackHost(URL.parse(url)?.hostname ?? ''))
     rejectInvalidObject(['the password would be sent unencrypted: use an https:// or ssh:// URL']);
+}
+
+export const areServersUpgraded = (state: StateReader): boolean =>
+  schemaVersion(state) >= currentSchemaVersion;
+
+/** An older leader would drop a source's values and its webhook's secret. @throws AppError `invalid` */
+export function requireUpgradedServers(state: StateReader, what: string): void {
+  if (!areServersUpgraded(state))
+    rejectInvalidObject([`a source can't have ${what} until all servers are upgraded`]);
 }
 
 /** Whether a source has a setting that only a Compose project can have. */

@@ -104,7 +104,9 @@ export class GitSourceSync {
     requireProtectedPassword(source.URL, Password);
     const [newest] = source.Commits ?? [];
     const ofCompose = this.releases.needsCheckout(source) ? '' : newest?.Commit;
-    const hasApplied = source.AppliedCommit !== '' || hasAppliedObjects(store.snapshot(), source);
+    // A source without Compose settings was created for job files, before there were others.
+    const hasJobFiles =
+      !source.Compose || source.AppliedCommit !== '' || hasAppliedObjects(store.snapshot(), source);
     const request = {
       url: source.URL,
       branch: source.Branch,
@@ -118,7 +120,7 @@ export class GitSourceSync {
       knownCommit: ofCompose ?? this.#progressOf(source).parsed?.commit ?? '',
       appliedCommit: source.AppliedCommit,
       seed: Seed || Token,
-      compose: newest || namesCompose(source) ? 'yes' : hasApplied ? 'no' : 'maybe',
+      compose: newest || namesCompose(source) ? 'yes' : hasJobFiles ? 'no' : 'maybe',
     } as const;
     return must(readGitSource, 'Git support')(request, signal);
   }
@@ -166,7 +168,11 @@ export class GitSourceSync {
         : failed(`the source's ACL token was deleted; "serai git update ${source.Name}" creates a new one`);
     }
     if (checkout) await this.#queue(source, commit, checkout);
-    if (checkout || source.Commits?.length) return { FetchedCommit: commit, Error: '' };
+    const [newest] = source.Commits ?? [];
+    // Another branch or URL may have the commit that runs.
+    const isReleased = newest?.State === 'released' && newest.Commit === commit;
+    if (checkout || newest)
+      return { FetchedCommit: commit, Error: '', ...(isReleased && { AppliedCommit: commit }) };
     const { objects, warnings, isPartial } = must(progress.parsed, 'the parsed commit');
     const Apply = {
       Source: `git:${source.Name}`,

@@ -9,6 +9,7 @@ import { gitWebhookUrl, type Tx } from '#state';
 import { type Args, type Endpoint, endpoint } from '../core/endpoint.ts';
 import { openGitSecrets, sealGitSecrets } from '../keyring/git-secrets.ts';
 import type { ApplyContext } from './context.ts';
+import { requireUpgradedServers } from './git-settings.ts';
 import { provesSecret } from './git-signature.ts';
 
 /** Returns the RPC endpoints of the Git sources' webhooks. */
@@ -39,6 +40,7 @@ function setWebhook(
 ): GitWebhook {
   const source = tx.get('gitSources', Name);
   if (!source) throw new AppError('not-found', `Git source ${JSON.stringify(Name)} not found`);
+  if (Enabled) requireUpgradedServers(tx, 'a webhook');
   const URL = Enabled ? gitWebhookUrl(tx, Name) : '';
   if (Enabled && URL === '')
     throw new AppError(

@@ -3,13 +3,13 @@
 
 import { GitCommit, make } from '@serai/api';
 import { AppError } from '#base';
-import { projectLock } from '#model';
+import { isStoppedGroup, projectLock } from '#model';
 import type { StateReader } from '../reader.ts';
 import type { GitSourceRow } from '../tables/apply-rows.ts';
 import type { ReleaseRow } from '../tables/project-rows.ts';
 import type { Tx } from '../tx.ts';
 import { openOperations } from './operation-queue.ts';
-import { findProject } from './project/history.ts';
+import { currentRelease, findProject } from './project/history.ts';
 
 /** Maximum number of commits in a Git source's history. The oldest are dropped. */
 const maxGitCommits = 10;
@@ -79,16 +79,38 @@ const decidingRelease = (
     ({ Kind, Status }) => Kind !== 'environment' && (Status === 'successful' || Status === 'running'),
   );
 
+/** Returns a source that takes over a project as it is now. Later changes by others hold it. */
+export function withGitProject(state: StateReader, source: GitSourceRow, Project: string): GitSourceRow {
+  const claimed = { ...source, Project };
+  return { ...claimed, KnownRelease: decidingRelease(state, claimed)?.Time ?? 0 };
+}
+
 /** Describes what someone has done to a source's project that its next release would undo, or returns undefined. */
 export function gitOverride(state: StateReader, source: GitSourceRow): string | undefined {
-  const { Name, Namespace, Project = '', AppliedCommit, KnownRelease } = source;
+  const { Namespace, Project = '', KnownRelease } = source;
   if (KnownRelease === undefined) return undefined;
-  if (AppliedCommit !== '' && (state.job(Namespace, Project)?.Stop ?? true))
+  const job = state.job(Namespace, Project);
+  if (KnownRelease > 0 && (job?.Stop ?? true))
     return `project ${Project} was shut down, and a release would start it again`;
+  const optional = currentRelease(findProject(state, Namespace, Project))?.Inputs.Optional ?? [];
+  const stopped = (job?.TaskGroups ?? []).filter(
+    (group) => isStoppedGroup(group) && !optional.includes(group.Name),
+  );
+  const stop =
+    stopped.length > 0 &&
+    `a release would start ${stopped.map((group) => group.Name).join(', ')}, which someone has stopped`;
+  return [replacedRelease(state, source), stop].filter(Boolean).join('; ') || undefined;
+}
+
+/** Describes the rollback or manual release that a source's project runs, if it does. */
+function replacedRelease(state: StateReader, source: GitSourceRow): string | undefined {
+  const { Name, Project, AppliedCommit, KnownRelease } = source;
   const release = decidingRelease(state, source);
   if (!release || release.Time === KnownRelease || release.By === `git:${Name}`) return undefined;
   const isRollback = release.Kind === 'rollback';
-  if (!isRollback && release.Commit === source.Commits?.[0]?.Commit) return undefined;
+  const isOfBranch =
+    release.Commit !== '' && [AppliedCommit, source.Commits?.[0]?.Commit].includes(release.Commit);
+  if (!isRollback && isOfBranch) return undefined;
   const by = release.By && ` by ${release.By}`;
   return `project ${Project} runs release ${release.Number}, a ${isRollback ? 'rollback' : 'manual release'}${by}, which a release would replace`;
 }

@@ -7,7 +7,7 @@ import type { GitSource } from '@serai/api';
 export interface GitSourceRow extends GitSource {
   /** Its password, SSH key, ACL token and the values for its first release as JSON, encrypted with a root key. */
   readonly Sealed: string;
-  /** The `Time` of the last release of its Compose project that it has made or replaced, or 0. Absent until it submits one. */
+  /** The `Time` of the last release of its Compose project that it has made or replaced, or 0. Absent until its project is known. */
   readonly KnownRelease?: number;
 }
 

@@ -12,6 +12,8 @@ import {
   GitSource_Sync,
   GitSourceSpec,
   make,
+  Project_Control,
+  Project_Down,
   Project_Env,
   Project_Release,
   Project_Rollback,
@@ -21,8 +23,9 @@ import { type ComposeCheckout, noAcls } from '#server';
 import { mockProjectJob, TestCluster, TestProject } from '#testing';
 
 async function start(t: TestContext) {
-  const head: { commit: string; outcome: 'submit' | 'hang' | GitReleaseRefusal } = {
+  const head: { commit: string; project: string; outcome: 'submit' | 'hang' | GitReleaseRefusal } = {
     commit: '',
+    project: 'shop',
     outcome: 'submit',
   };
   const requests: GitReleaseRequest[] = [];
@@ -31,7 +34,7 @@ async function start(t: TestContext) {
     const { outcome } = head;
     const { commit: Commit, losses, accepted } = request;
     requests.push(request);
-    await onReport({ kind: 'project', id: 'shop' });
+    await onReport({ kind: 'project', id: head.project });
     if (outcome === 'hang') return void stopped.push(await once(signal, 'abort').then(() => Commit));
     if (outcome !== 'submit') return await onReport({ kind: 'refused', refusal: outcome });
     if (losses.some((each) => !accepted.includes(each)))
@@ -114,4 +117,42 @@ test('a rollback stays until someone accepts exactly the commit that replaces it
   await settle();
   assert.equal((await settle())[0], 'c released');
   assert.deepEqual((await cluster.call(GitSource_Get, named)).Source?.Held, []);
+});
+
+test('a stopped service holds a source, and so does a shutdown after its branch has changed', async (t) => {
+  const { cluster, named, requests, settle, put, push } = await start(t);
+  const project = { AuthToken: named.AuthToken, JobID: 'shop' };
+  await push('a');
+  await cluster.call(Project_Control, { ...project, Action: 'stop', Services: ['web'] });
+  await settle();
+  assert.equal((await push('b'))[0], 'b blocked');
+  assert.deepEqual(requests.at(-1)?.losses, ['a release would start web, which someone has stopped']);
+  await cluster.call(Project_Down, project);
+  await put({ Branch: 'other' });
+  assert.equal((await push('c'))[0], 'c blocked');
+  assert.match(requests.at(-1)?.losses.join() ?? '', /was shut down/);
+});
+
+test('a manual release holds a source whose own commits have all failed', async (t) => {
+  const { cluster, named, settle, push } = await start(t);
+  await push('a', { State: 'failed', Reason: 'broken' });
+  const hotfix = { Job: mockProjectJob('hotfix'), Items: { web__KEY: 'a' }, Options: {} };
+  await cluster.call(Project_Release, { ...hotfix, AuthToken: named.AuthToken });
+  await settle();
+  assert.equal((await push('b'))[0], 'b blocked');
+});
+
+test('a commit cannot turn a source to another project', async (t) => {
+  const { cluster, head, push } = await start(t);
+  await push('a');
+  head.project = 'renamed';
+  await push('b');
+  const source = cluster.state.get('gitSources', 'shop');
+  assert.deepEqual([source?.Project, source?.Commits?.[0]?.State], ['shop', 'failed']);
+});
+
+test('a source that has released nothing starts over with another path', async (t) => {
+  const { put, push } = await start(t);
+  await push('a', { State: 'failed', Reason: 'broken' });
+  assert.deepEqual(await put({ Path: 'cluster' }), ['a failed']);
 });

@@ -177,6 +177,7 @@ const renamers: Readonly<Record<string, string>> = {
   'client/task/alloc-dir.ts': "moves the previous allocation's data",
   'client/volumes/seed.ts': 'streams a file into a volume that tasks can write to',
   'volumes/host/seed-record.ts': 'moves a record into and out of its volume',
+  'drivers/build/build-disk.ts': 'marks a disk as in use while it is mounted',
   'drivers/docker/container/new-volumes.ts': "moves an image's directories into a new volume",
 };
 

@@ -26,6 +26,7 @@ export function IfPermitted({
   readonly anyOf: readonly string[];
   readonly children: ComponentChildren;
 }): ComponentChildren {
-  const { deniedReason } = usePermissions(anyOf);
-  return anyOf.every(deniedReason) ? null : children;
+  const { deniedReason, isPending } = usePermissions(anyOf);
+  // The children's requests would be denials in the audit log.
+  return isPending || anyOf.every(deniedReason) ? null : children;
 }

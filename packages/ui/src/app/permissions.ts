@@ -7,6 +7,8 @@ import { permissionStrings as strings } from '../strings/frame.ts';
 
 /** Tells a web UI page which of the ACL actions it asked about are denied to the user's token, and why. */
 export interface Permissions {
+  /** Whether the first answer is yet to come. */
+  readonly isPending: boolean;
   /** Explains why the action is denied. Undefined if it is allowed or not checked yet. */
   readonly deniedReason: (action: string) => string | undefined;
 }
@@ -16,8 +18,9 @@ export interface Permissions {
  * node`, `job.register on namespace prod`.
  */
 export function usePermissions(actions: readonly string[]): Permissions {
-  const { value } = useLive(routes.aclExplain.may, { body: { Actions: actions } });
+  const { value, first } = useLive(routes.aclExplain.may, { body: { Actions: actions } });
   return {
+    isPending: first,
     deniedReason: (action) => {
       const answer = value?.Answers?.[actions.indexOf(action)];
       if (!answer || answer.Allowed) return undefined;

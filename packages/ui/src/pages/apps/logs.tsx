@@ -30,23 +30,20 @@ export function ReleaseLogs({
 }: AppProps & { readonly number: number; readonly service: string }): JSX.Element {
   const selected = app.Services?.find(({ Name }) => Name === service);
   const task = selected?.Name ?? '';
-  // The runs of a scheduled service are jobs of their own.
-  const run = selected?.Schedule?.LastRun?.JobID;
-  const job = run ?? app.ID;
-  const result = useLive(routes.jobs.allocations, appRouteInput({ ID: job, Namespace: app.Namespace }));
+  const result = useLive(routes.jobs.allocations, appRouteInput(app));
   // A service that the current release has not changed keeps its instances, with their job version.
   const isShown = ({ JobVersion, DesiredStatus, ClientStatus }: AllocListStub): boolean =>
     releaseOfVersion(app, JobVersion) === number ||
     (number === app.Release && DesiredStatus === 'run' && ClientStatus !== 'complete');
   const allocations = (result.value ?? [])
-    .filter(
-      (alloc) => run !== undefined || (isShown(alloc) && (!selected || alloc.TaskGroup === selected.Group)),
-    )
+    .filter((alloc) => isShown(alloc) && (!selected || alloc.TaskGroup === selected.Group))
     .sort((a, b) => b.CreateIndex - a.CreateIndex)
     .slice(0, shownInstances)
     .map(({ ID }) => ID);
-  const scheduled =
-    !selected && number === app.Release && (app.Services ?? []).some(({ Schedule }) => Schedule);
+  // The runs of a scheduled service are jobs of their own.
+  const scheduled = selected
+    ? selected.Schedule !== undefined
+    : number === app.Release && (app.Services ?? []).some(({ Schedule }) => Schedule);
   const after =
     number === app.Release
       ? Math.max(0, ...(result.value ?? []).map(({ CreateIndex }) => CreateIndex))
@@ -79,15 +76,22 @@ export function ReleaseLogs({
       </div>
       <Loaded result={result}>
         {() =>
-          allocations.length === 0 ? (
+          allocations.length === 0 && !selected?.Schedule ? (
             <EmptyState title={strings.noLogs} actions={<a href={search}>{logSearchStrings.open}</a>}>
               {strings.noLogsHint}
             </EmptyState>
           ) : (
             <LogViewer
               key={number}
-              request={{ job, namespace: app.Namespace, allocations, after, group: '', task, scheduled }}
-              searched={{ job: app.ID, alloc: '' }}
+              request={{
+                job: app.ID,
+                namespace: app.Namespace,
+                allocations,
+                after,
+                group: '',
+                task,
+                scheduled,
+              }}
               nameOf={(id) => id.slice(0, 4)}
             />
           )

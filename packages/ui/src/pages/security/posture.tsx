@@ -46,7 +46,7 @@ export function Page(): JSX.Element {
         </>
       )}
       {error !== undefined && <ProblemNotice error={error} retry={retry} whole={!report} />}
-      {report && <Score report={report} count={byCheck(findings).length} />}
+      {report && <Score report={report} count={findings.length} />}
       <ul class="findings">
         {byCheck([...findings, ...(report?.Notes ?? [])]).map((group) => (
           <Finding key={group[0]?.Check} group={group} />

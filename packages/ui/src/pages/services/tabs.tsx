@@ -2,7 +2,7 @@
 // The header that the service, ingress, mesh and network pages share.
 
 import type { JSX } from 'preact';
-import { to } from '../../app/index.ts';
+import { to, usePermissions } from '../../app/index.ts';
 import { PageHeader, Tabs } from '../../design/index.ts';
 import { serviceStrings as strings } from '../../strings/lists.ts';
 import { pageTitles } from '../../strings/pages.ts';
@@ -14,14 +14,18 @@ const paths = {
   network: 'services/network',
 } as const;
 type View = keyof typeof paths;
+const readNodes = 'read on node';
 
 /** The title and tabs of the pages about services and their traffic. */
 export function ServicesHeader({ current }: { readonly current: View }): JSX.Element {
-  const tabs = (Object.keys(paths) as View[]).map((key) => ({
-    key,
-    text: pageTitles[key],
-    href: to(paths[key]),
-  }));
+  const noNodes = usePermissions([readNodes]).deniedReason(readNodes);
+  const tabs = (Object.keys(paths) as View[])
+    .filter((key) => key !== 'network' || !noNodes)
+    .map((key) => ({
+      key,
+      text: pageTitles[key],
+      href: to(paths[key]),
+    }));
   return (
     <>
       <PageHeader title={pageTitles[current]} />

@@ -77,13 +77,14 @@ describe('the list of endpoints', () => {
     });
   }
 
-  /** Methods for obtaining a token. The request body authenticates the caller. */
+  /** Methods for obtaining a token, and signed webhooks. The request body authenticates the caller. */
   const waysIn = [
     'ACL.Bootstrap',
     'ACL.ExchangeOneTimeToken',
     'ACL.Login',
     'ACL.OIDCAuthURL',
     'ACL.OIDCCompleteAuth',
+    'GitSource.Hook',
   ];
 
   /**

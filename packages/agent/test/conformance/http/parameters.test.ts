@@ -43,7 +43,7 @@ test('every route accepts the parameters in the table', () => {
 test('every route that has its own parameters or supports blocking queries is in the table', () => {
   // Routes that Nomad does not have: certificates and Serai's own settings.
   const ours =
-    /^\/(\.well-known|v1\/(pki|machines|operation|usage|images|network|client\/allocation\/:id\/(port-forward|container)|acl\/(explain|session|who)|agent\/(tls|reload)|operator\/(attention|rebalance|catalog|impact|changes|calls)|nodes\/map|jobs\/(statuses|overview|launches)|job\/:id\/(placement|logs|log-search)|job\/:id\/(actions|dispatch\/payload)))/;
+    /^\/(\.well-known|v1\/(pki|machines|git|operation|usage|images|network|client\/allocation\/:id\/(port-forward|container)|acl\/(explain|session|who)|agent\/(tls|reload)|operator\/(attention|rebalance|catalog|impact|changes|calls)|nodes\/map|jobs\/(statuses|overview|launches)|job\/:id\/(placement|logs|log-search)|job\/:id\/(actions|dispatch\/payload)))/;
   const listed = new Set(rows.map(({ route }) => route.name));
   const missing = allRoutes.filter(
     ({ name, path, query, blocking }) =>

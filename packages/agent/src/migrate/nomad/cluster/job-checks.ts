@@ -10,6 +10,7 @@ import { type Json, listOf, memberOf, stringOf } from './nomad-api.ts';
 
 /** The task drivers that Serai includes. */
 export const builtInDrivers: ReadonlySet<string> = new Set([
+  'build',
   'docker',
   'exec',
   'java',

@@ -38,6 +38,7 @@ import {
   areServersUpgraded,
   checkGitSourceSpec,
   namesCompose,
+  rejectPruning,
   requireUpgradedServers,
 } from './git-settings.ts';
 import { gitWebhookEndpoints } from './git-webhook.ts';
@@ -155,6 +156,7 @@ async function putSource(
   const { store, writes, keyring, options } = context;
   const spec = checkGitSourceSpec(Name, Source, options.acl.enabled);
   const before = replacedSource(store.snapshot(), Name, spec);
+  if (namesCompose(spec) || before?.Commits?.length) rejectPruning(spec);
   if (namesCompose(spec)) checkComposeSource(store.snapshot(), before);
   const old = before && openGitSecrets(keyring, before);
   const known = before && aclToken(store.snapshot(), before.AccessorID);

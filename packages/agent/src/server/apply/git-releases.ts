@@ -177,16 +177,15 @@ export class GitReleases {
 
   /** Records which project a source releases. @throws AppError if it may not */
   async #claimProject(name: string, attempt: Attempt, Project: string): Promise<void> {
-    let obstacle: string | undefined;
-    // Another name is the commit's fault. The rest can be fixed without a new commit.
-    let code: 'denied' | 'conflict' = 'denied';
+    let obstacle: AppError | undefined;
     await this.#change(name, attempt, (row, _, state) => {
+      // Another name fails the commit. The rest can be fixed without a new one.
       const rename = renameObstacle(row, Project);
-      if (rename) code = 'conflict';
-      obstacle = rename ?? releaseObstacle(this.#context, state, { ...row, Project });
+      const message = rename ?? releaseObstacle(this.#context, state, { ...row, Project });
+      if (message) obstacle = new AppError(rename ? 'conflict' : 'denied', message);
       return obstacle || row.Project === Project ? row : withGitProject(state, row, Project);
     });
-    if (obstacle) throw new AppError(code, obstacle);
+    if (obstacle) throw obstacle;
   }
 
   #requestFor(source: GitSourceRow): GitReleaseRequest {

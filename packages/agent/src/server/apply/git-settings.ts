@@ -31,6 +31,14 @@ export function requireUpgradedServers(state: StateReader, what: string): void {
     rejectInvalidObject([`a source can't have ${what} until all servers are upgraded`]);
 }
 
+/** @throws AppError `invalid` if a Compose project's source is set to prune, which would have no effect */
+export function rejectPruning({ Prune }: { readonly Prune: boolean }): void {
+  if (Prune)
+    rejectInvalidObject([
+      'pruning applies only to job files: pass -prune=false. "serai git accept" removes a Compose service',
+    ]);
+}
+
 /** Whether a source has a setting that only a Compose project can have. */
 export const namesCompose = ({ Compose }: { readonly Compose?: GitCompose }): boolean =>
   Object.values({ ...Compose }).some((value) => Boolean(value?.length));
@@ -73,10 +81,6 @@ export function checkGitSourceSpec(name: string, given: GitSourceSpec, hasAcls: 
     [
       composeFiles.every((name) => name !== '' && !/^(\/|~|-$)/.test(name)),
       "Compose files and env files must be named by their paths in the repository, relative to the source's path",
-    ],
-    [
-      !spec.Prune || !namesCompose(spec),
-      'pruning applies only to job files: "serai git accept" removes a service',
     ],
     [Interval >= interval.min && Interval <= interval.max, 'the interval must be between 5s and 24h'],
     [

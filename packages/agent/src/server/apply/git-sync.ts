@@ -8,7 +8,7 @@ import { aclToken, appliedObjectId, type GitSourceRow, hasAppliedObjects, withQu
 import { openGitSecrets } from '../keyring/git-secrets.ts';
 import type { ApplyContext, CommitObjects, ComposeCheckout, ReadGitSource } from './context.ts';
 import { GitReleases } from './git-releases.ts';
-import { namesCompose, requireProtectedPassword } from './git-settings.ts';
+import { namesCompose, rejectPruning, requireProtectedPassword } from './git-settings.ts';
 import { SyncRequests } from './git-sync-requests.ts';
 
 /** Maximum number of Git sources that are synced at once. */
@@ -129,6 +129,7 @@ export class GitSourceSync {
   async #queue(source: GitSourceRow, Commit: string, checkout: ComposeCheckout): Promise<void> {
     const { writes, clock, store } = this.#context;
     try {
+      rejectPruning(source);
       if (source.AccessorID === '')
         throw new AppError(
           'invalid',

@@ -156,3 +156,12 @@ test('a source that has released nothing starts over with another path', async (
   await push('a', { State: 'failed', Reason: 'broken' });
   assert.deepEqual(await put({ Path: 'cluster' }), ['a failed']);
 });
+
+test('pruning is refused for a Compose project, also one that no flag has named', async (t) => {
+  const { cluster, head, put } = await start(t);
+  head.commit = 'a'.repeat(40);
+  assert.deepEqual(await put({ Prune: true }), []);
+  assert.match(cluster.state.get('gitSources', 'shop')?.Error ?? '', /pruning applies only to job files/);
+  assert.deepEqual(await put(), ['a released']);
+  await assert.rejects(put({ Prune: true }), /pruning applies only to job files/);
+});

@@ -217,6 +217,7 @@ function show({ ui, clock }: CommandContext, source: GitSource): number {
     ]),
   );
   if (source.Commits?.length) ui.output(`\n${commitTable(source.Commits, clock.nowMs())}`);
+  if ((source.Commits?.at(-1)?.Number ?? 1) > 1) ui.output('Older commits are not kept.');
   for (const text of source.Held ?? []) ui.output(`Held: ${text}`);
   for (const text of source.Undeployed ?? []) ui.warn(`Not deployed: ${text}`);
   for (const text of source.Warnings ?? []) ui.warn(`Warning: ${text}`);
@@ -260,7 +261,8 @@ export const update = defineCommand({
     const before = await api.client.value(routes.gitSources.get, named);
     const given = await givenSettings(context, flags, before);
     const webhook = webhookChange(flags, flags.bool('rotate-webhook'), before);
-    if (webhook && Object.keys(given).every((field) => field === 'Namespace')) {
+    const { Namespace = before.Namespace, ...others } = given;
+    if (webhook && Namespace === before.Namespace && Object.keys(others).length === 0) {
       await setWebhook(context, api, { ...named, body: webhook });
       return 0;
     }
@@ -288,6 +290,8 @@ of its Compose project.`,
   usesApi: true,
   flagsAnywhere: true,
   run: async (context, flags, args) => {
+    if (flags.has('log') && (flags.has('json') || flags.has('t')))
+      throw new UsageError("-log can't be combined with -json or -t");
     const { client, namespace, namespaceGiven } = connect(context, flags);
     if (args.length > 0 || flags.has('log')) {
       const value = await client.value(routes.gitSources.get, nameOf(args));

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The page of Git sources.
 
-import { GitCompose, type GitSource, GitSourceSpec, make, routes } from '@serai/api';
+import { GitCompose, type GitSource, GitSourceSpec, isGitCommitOpen, make, routes } from '@serai/api';
 import type { JSX } from 'preact';
 import { client, GuardedButton, linkTo, useClusterActions } from '../../app/index.ts';
 import { Badge, type Column, PageHeader, parseTimestamp, Time } from '../../design/index.ts';
@@ -154,8 +154,13 @@ function SyncBadge({ source: { Error: error, Held, Undeployed, Commits } }: Prop
 function SyncNow({ source: { Name: name, Namespace } }: Props): JSX.Element {
   const { act } = useClusterActions();
   const sync = async (): Promise<void> => {
-    const { Error: error } = await client().value(routes.gitSources.sync, { params: { name } });
-    if (error !== '') throw new Error(error);
+    const { Error: error, Commits } = await client().value(routes.gitSources.sync, {
+      params: { name },
+      query: { retry: true },
+    });
+    // An earlier commit's failure stays the source's error while the newest is under way.
+    const isUnderWay = Commits?.[0] && isGitCommitOpen(Commits[0]) && Commits[0].Reason === '';
+    if (error !== '' && !isUnderWay) throw new Error(error);
   };
   return (
     <GuardedButton

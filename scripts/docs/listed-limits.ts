@@ -64,6 +64,7 @@ export const listedLimits: Readonly<Record<string, readonly string[]>> = {
     'maxDockerfileBytes',
     'maxBuildsAtOnce',
     'maxBuildLogMb',
+    'maxBuildCacheAgeMs',
     'buildDiskReserveLimit',
     'buildPlacementTimeoutMs',
     'maxKeptExportBytes',

@@ -4,12 +4,12 @@
 
 import { mkdir, readdir, readFile, rename, rm, rmdir, stat, statfs, utimes } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { AppError, dayMs, type MountPoint, mustRunProgram, parseMountInfo, runProgram } from '#base';
+import { AppError, type MountPoint, mustRunProgram, parseMountInfo, runProgram } from '#base';
 
 /** Minimum number of bytes that a new build disk leaves free on the node. Otherwise, the build waits. */
 const buildDiskReserveLimit = 1024 * 1024 * 1024;
 /** Maximum age in milliseconds of an unused build cache. An older one is deleted. */
-const maxBuildCacheAgeMs = 14 * dayMs;
+const maxBuildCacheAgeMs = 14 * 86_400_000;
 /** The share of a disk that must be free when a build starts. Otherwise, its cache is emptied. */
 const minFreeShare = 0.25;
 

@@ -129,6 +129,11 @@ test('the removal of a service waits for consent to exactly that commit', async 
   assert.deepEqual((await history()).slice(0, 2), ['three released', 'two superseded']);
 });
 
+test("a committed env file does not replace the cluster's values without consent", async () => {
+  assert.match(await exits(1, 'git update -env-file=.env dev'), /values in \.env would replace .*\nTo continue: serai git accept/);
+  await machine.ok('git update -env-file= dev');
+});
+
 test('neither a sync nor the next commit undoes a rollback without consent', {
   skip: skipUnlessNightly(),
 }, async () => {

@@ -83,9 +83,10 @@ test('a broken Dockerfile and a failing migration leave the old commit serving',
   const broken = push('v2', { Dockerfile: dockerfile('echo no compiler; exit 3') });
   assert.equal(await sync(), 1);
   assert.match((await shop.until(broken, 'failed')).Log, /^no compiler$/m);
-  const migration = push('v3', { 'app/migrate': 'exit 4' });
+  const migration = push('v3', { 'app/migrate': 'echo no such table >&2; exit 4' });
   assert.equal(await sync(), 1);
   assert.match((await shop.until(migration, 'failed')).Reason, /migrate/);
+  assert.match(await machine.ok('git status -log=latest dev'), /^ +no such table$/m);
   assert.equal(await shop.page(), 'v1');
 });
 

@@ -131,11 +131,33 @@ test("a build has no privileges, and sees no token, host files or other namespac
   assert.match(machine.log, /Trying to pull/, "the other namespace's base image is not there");
 });
 
+test("a running build's files, which have its arguments, need the right to submit jobs", async () => {
+  const policy = machine.file('files.hcl', 'namespace "shop" { capabilities = ["read-job", "read-fs"] }');
+  await machine.ok(`acl policy apply files ${policy}`);
+  const reader = shop.client.with({
+    token: JSON.parse((await machine.host.serai('acl token create -policy=files -json')).stdout).SecretID,
+  });
+  const stop = new AbortController();
+  const waiting = Promise.withResolvers<void>();
+  const onLog = (log: string): void => void (/^waiting/m.test(log) && waiting.resolve());
+  const options = { args: { KEY: 'build-secret' }, signal: stop.signal, onLog };
+  const stopped = assert.rejects(machine.build(shop, 'RUN echo waiting; sleep 999', options), {
+    name: 'AbortError',
+  });
+  await waiting.promise;
+  const allocs = await reader.value(routes.jobs.allocations, { params: { id: 'serai-build-shop' } });
+  const flags = { params: { id: allocs?.[0]?.ID ?? '' }, query: { path: 'build/local/flags' } };
+  await assert.rejects(reader.open(routes.fs.cat, flags), { status: 403 });
+  assert.match(await (await shop.client.open(routes.fs.cat, flags)).text(), /build-secret/);
+  stop.abort();
+  await stopped;
+});
+
 test("a cache mount stays, and another namespace's image is no base image", nightly, async () => {
   await machine.build(shop, 'RUN --mount=type=cache,target=/c test -e /c/of-shop');
   await assert.rejects(machine.build(blog, 'FROM serai.invalid/shop/web'), {
-    code: 'invalid',
-    message: /serai\.invalid/,
+    ...unavailable,
+    message: /can't pull a base image: .*serai\.invalid/,
   });
 });
 

@@ -22,7 +22,7 @@ function read(t: TestContext, files: Record<string, string>, compose: Partial<Gi
     if (name.endsWith('/')) mkdirSync(join(root, name), { recursive: true });
     else writeFileSync(join(root, name), text);
   const names = { source: 'git', namespace: 'dev', token: '', commit: '', repository: 'shop', path: '' };
-  const request = { ...names, compose: make(GitCompose, compose), values: {}, losses: [], accepted: [] };
+  const request = { ...names, compose: make(GitCompose, compose), values: {}, losses: [], accepted: [], newEnvFiles: [] };
   return readCheckout(root, request, {});
 }
 const service = (keys: string): string => `services:\n  web: { image: web, ${keys} }`;
@@ -54,6 +54,33 @@ test('a submodule is not mounted as an empty directory', async (t) => {
   });
   const pushed = { images: new Map(), files: new Map() };
   assert.throws(() => convertCompose({ ...source, pushed }), /site\/theme is a Git submodule/);
+});
+
+test('a mount that stays on its node fails a commit that has files for it', async (t) => {
+  const convert = async (files: Record<string, string>) => {
+    const source = await read(t, { 'compose.yaml': service('volumes: ["./html:/html"]'), ...files });
+    const earlier = new Map([['web', { node: undefined, task: undefined, binds: new Map([['/html', '/srv/shop/html']]) }]]);
+    const place = { earlier, earlierPathSources: { '/srv/shop/html': ['html'] }, node: { hostname: 'm1' } };
+    const { findings } = convertCompose({
+      ...source,
+      ...place,
+      pushed: { images: new Map(), files: new Map() },
+    });
+    return findings.map(({ text }) => text).join('\n');
+  };
+  assert.match(await convert({ 'html/': '', 'html/index.html': 'new' }), /would not get this commit's files/);
+  assert.doesNotMatch(await convert({ 'html/': '', 'html/.gitkeep': '' }), /would not get/);
+});
+
+test('a file that Git lacks is never asked for in Git', async (t) => {
+  const pushed = { images: new Map(), files: new Map() };
+  const convert = async (text: string) =>
+    convertCompose({ ...(await read(t, { 'compose.yaml': text })), pushed });
+  await assert.rejects(convert(service('env_file: .env')), /run "serai compose up" once with that file/);
+  await assert.rejects(
+    convert(`${service('secrets: [s]')}\nsecrets: { s: { file: s.txt } }`),
+    /To keep it out of Git/,
+  );
 });
 
 test('no key, link or setting reads a file outside the repository', async (t) => {

@@ -39,6 +39,11 @@ class Blocked extends Error {
   }
 }
 
+/** @throws Blocked unless someone has accepted all of these losses for the commit */
+function requireConsent({ accepted }: GitReleaseRequest, Losses: readonly string[]): void {
+  if (Losses.some((text) => !accepted.includes(text))) throw new Blocked({ Losses, Reason: Losses.join('\n') });
+}
+
 /** Builds and submits a commit's release, or reports why not. */
 export async function releaseCommit(request: GitReleaseRequest, around: Surroundings): Promise<void> {
   const log = new ReleaseLog((text) => around.report({ kind: 'log', text }));
@@ -50,10 +55,9 @@ export async function releaseCommit(request: GitReleaseRequest, around: Surround
     const { plan, outcome } = await composeUp(session, source, upRequestOf(request, source, around.root));
     if ('operation' in outcome) return session.step(`Releasing "${plan.job.ID}"`);
 
-    const hasNodes = Object.values(outcome.unplaced).some(({ NodesEvaluated }) => NodesEvaluated > 0);
     const why = [`no node can run ${Object.keys(outcome.unplaced).join(', ')} now`];
     const lines = [...why, ...unplacedLines(outcome.unplaced, plan.spec), plan.requirements];
-    throw new AppError(hasNodes ? 'invalid' : 'unavailable', lines.join('\n').trim());
+    throw new AppError('unavailable', lines.join('\n').trim());
   } catch (error) {
     log.flush();
     // It has only names, which the job shows too.
@@ -86,7 +90,7 @@ async function readWithValues(
   const { job: id } = composeNames(ofFiles);
   report({ kind: 'project', id });
   if (!request.compose.EnvFiles?.length && existsSync(ofFiles.files?.absolute('.env') ?? ''))
-    session.note(`.env is not read. To use it, run "serai git update -env-file=.env ${request.source}"`);
+    session.note('.env is not read: the values come from the cluster');
 
   const record = await unlessStatus([404], session.client.value(routes.project.get, { params: { id } }));
   const stored = new Set(record?.StoredValues?.map(({ Name }) => Name));
@@ -98,6 +102,10 @@ async function readWithValues(
         'conflict',
         `${name} was set in the cluster, and an env file has another value: remove that, or run "${session.suggested(`env unset ${name}`)}"`,
       );
+
+  // A committed env file usually has the values for development.
+  if (stored.size > 0)
+    requireConsent(request, request.newEnvFiles.map((name) => `the values in ${name} would replace those that the cluster stores`));
 
   const read = first.length > 0 ? await readCheckout(root, request, Object.fromEntries(first)) : ofFiles;
   const source = await withClusterValues(session, read);
@@ -129,7 +137,8 @@ const upRequestOf = (
   volumes: '',
   ingress: undefined,
   swarm: undefined,
-  build: undefined,
+  // A migrated project would keep running the `image` of a service that has `build` too.
+  build: compose.BuildNode === '' ? undefined : true,
   migrate: false,
   pull: false,
   sharesData: false,
@@ -154,11 +163,8 @@ function sessionOf(request: GitReleaseRequest, around: Surroundings, log: Releas
     report: (findings) => {
       for (const { text } of shownFindings(findings, { verbose: false })) session.note(text);
     },
-    confirm: async (losses) => {
-      const Losses = [...request.losses, ...losses.map(({ text }) => text.replaceAll(`${root}/`, ''))];
-      if (Losses.some((text) => !request.accepted.includes(text)))
-        throw new Blocked({ Losses, Reason: Losses.join('\n') });
-    },
+    confirm: async (losses) =>
+      requireConsent(request, [...request.losses, ...losses.map(({ text }) => text.replaceAll(`${root}/`, ''))]),
     follow: () => Promise.reject(new AppError('internal', 'only the leader follows this release')),
     buildOutput: (chunk) => log.write(chunk),
     pushing: (_, push) => push(() => {}),

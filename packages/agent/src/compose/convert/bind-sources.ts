@@ -3,7 +3,8 @@
 
 import { posix } from 'node:path';
 import { AppError } from '#base';
-import { isSystemPath, isTimeZonePath, legacyFilesDirectory, mountModeKey } from '#model';
+import { everyCheckout, isSystemPath, isTimeZonePath, legacyFilesDirectory, mountModeKey } from '#model';
+import type { LocalFile } from '../read/file-access.ts';
 import { type ComposeMount, normalizedTarget } from '../read/values.ts';
 import { hasStaticPorts } from './host-constraint.ts';
 import { matchesUnrecordedSource } from './legacy.ts';
@@ -107,6 +108,9 @@ export function bindSourceOf(mount: ComposeMount, context: ServiceContext): Bind
   return path === undefined ? newSource(mount, context) : { kind: 'path', path };
 }
 
+const hasFiles = (found: LocalFile | undefined): boolean =>
+  found !== undefined && found.directory !== 'empty';
+
 /** Records which source a path of the node stands for, and warns if a mount is not where its file suggests. */
 export function recordSource(
   { source, target, holds }: ComposeMount,
@@ -125,6 +129,11 @@ export function recordSource(
   if (place.kind !== 'path' || source.startsWith('/')) return;
 
   const { path } = place;
+  if (context.checkout === everyCheckout && hasFiles(context.localFile(source)))
+    remark(
+      `${source} is ${path} on its node, which would not get this commit's files. To keep that, mount it by its absolute path. To use the repository's files, give ${source} another name`,
+      'error',
+    );
   pathSources.set(path, [...new Set(pathSources.get(path)).add(normalized(source))]);
   const recorded = earlierPathSources?.[path];
   const isGuessed = recorded ? !recorded.includes(normalized(source)) : isDataOnThisNode(context);
@@ -150,8 +159,8 @@ function existingVolume(mount: ComposeMount, context: ServiceContext): BindSourc
 
   if (mount.holds === 'data') return { kind: 'volume' };
   const hadFiles = earlierSeedOf(mount, context) !== undefined;
-  const hasFiles = found?.directory === 'filled' && !context.localData?.includes(filesSeedOf(mount, context));
-  return { kind: hasFiles || hadFiles ? 'late' : 'volume' };
+  const isFilled = found?.directory === 'filled' && !context.localData?.includes(filesSeedOf(mount, context));
+  return { kind: isFilled || hadFiles ? 'late' : 'volume' };
 }
 
 function pathOnThisNode({ source, readOnly }: ComposeMount, context: ServiceContext): string | undefined {

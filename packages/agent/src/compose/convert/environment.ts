@@ -2,7 +2,7 @@
 // Converts a Compose service's environment. Its values reach the task from the job's variable.
 
 import { AppError } from '#base';
-import { isTemplateEnvName, unsettableNameError } from '#model';
+import { everyCheckout, isTemplateEnvName, unsettableNameError } from '#model';
 import { uniqueItems } from '../read/merge.ts';
 import { keyValuePairs, mappingOf, scalarString, stringMap, type YamlMapping } from '../read/values.ts';
 import { attribute, type HclNode, isNormalized } from './hcl.ts';
@@ -195,7 +195,7 @@ export class ServiceEnvironment {
 /** Returns the variables of a Compose service: those of its `env_file`, overridden by its `environment`. */
 export function serviceVariables(
   service: YamlMapping,
-  context: Pick<ServiceContext, 'envFile' | 'variable' | 'remark'>,
+  context: Pick<ServiceContext, 'envFile' | 'variable' | 'remark' | 'checkout'>,
 ): Map<string, string> {
   const values = new Map<string, string>();
   const environment = Object.entries(keyValuePairs(service['environment']));
@@ -215,6 +215,11 @@ export function serviceVariables(
     if (incomplete.size > 0)
       context.remark(
         `in ${path}, an unset variable is empty in the value of ${[...incomplete].join(', ')}; for a literal $, put the value in single quotes`,
+      );
+    if (!read && !isOptional && context.checkout === everyCheckout)
+      throw new AppError(
+        'invalid',
+        `the cluster has no copy of its env_file ${path}: run "serai compose up" once with that file, or list its variables in "environment"`,
       );
     if (!read && !isOptional) throw new AppError('invalid', `its env_file ${path} does not exist`);
     for (const [name, value] of Object.entries(read ?? {})) values.set(name, value);

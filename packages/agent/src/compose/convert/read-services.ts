@@ -100,7 +100,7 @@ function serviceOf(name: string, section: YamlMapping, reading: Reading): Compos
     isInternal: false,
     ports,
     listens: [...ports, ...portMappings(exposed)].map(({ target }) => target),
-    variables: serviceVariables(section, { ...files, remark }),
+    variables: serviceVariables(section, { ...reading, ...files, remark }),
     fileLabels: fileLabelsOf(section, files),
     variableFiles: variableFilesOf(section, source, files),
   };

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { IngressSettings, type Job, make } from '@serai/api';
-import { exchangedVolumeLines, withCreatedVolumes, withImageVolumes } from '#model';
+import { everyCheckout, exchangedVolumeLines, withCreatedVolumes, withImageVolumes, withStop } from '#model';
 import { convertCompose } from '../convert/convert.ts';
 import { composeJobOf } from './converted-job.ts';
 import { exposureChanges } from './exposure.ts';
@@ -110,4 +110,26 @@ test("a plain release keeps the running services of profiles that it doesn't sel
   });
   assert.equal(profileSelection(source(services), { profiles: ['tools'] }, withSeed), undefined);
   assert.equal(profileSelection(source(services), { profiles: [] }, stored(services)), undefined);
+});
+
+test('a Git source releases the running services of other profiles, but no stopped or one-off ones', () => {
+  const services = {
+    web,
+    worker: { ...web, profiles: ['jobs'] },
+    debug: { ...web, profiles: ['debug'] },
+    seed: { ...web, profiles: ['seed'], restart: 'no' },
+    last: {
+      ...web,
+      profiles: ['seed'],
+      depends_on: { seed: { condition: 'service_completed_successfully' } },
+    },
+  };
+  const job = stored(services, ['*']);
+  const TaskGroups = job.TaskGroups?.map((each) =>
+    ['debug', 'last'].includes(each.Name) ? withStop(each, true) : each,
+  );
+  const selected = (checkout: string) =>
+    profileSelection({ ...source(services), checkout }, { profiles: [] }, { ...job, TaskGroups })?.services;
+  assert.deepEqual(selected('a laptop'), ['web']);
+  assert.deepEqual(selected(everyCheckout), ['web', 'worker']);
 });

@@ -79,10 +79,11 @@ export const filesToRecord = (recorded: ProjectFiles | undefined, given: Project
 /** Returns what identifies an env file. Each machine keeps it somewhere else, but the project's own `.env` is only there. */
 const envFileName = (path: string): string => (path === '../.env' ? path : path.replace(/^\.\.\//, ''));
 
-/** Returns a loss for each kind of file of which a release has another set than the last one. */
+/** Returns a loss for each kind of file of which a release has another set than the last one. A Git source has other flags. */
 export function otherFiles(
   recorded: ProjectFiles | undefined,
   given: ProjectFiles | undefined,
+  isOfGitSource = false,
 ): ReleaseLoss[] {
   if (!recorded || !given) return [];
   const envFilesOf = ({ Env }: ProjectFiles): readonly string[] => (Env?.length ? Env : ['.env']);
@@ -101,8 +102,9 @@ export function otherFiles(
   ];
   return sets
     .filter(({ before, now, key }) => !isDeepStrictEqual(before.map(key), now.map(key)))
-    .map(({ flag, before, now }) => ({
-      text: `This release comes from ${now.join(', ')}, but the last one came from ${before.join(', ')}. To use those, pass ${before.map((path) => `${flag} ${path}`).join(' ')}`,
-      flag: '-yes',
-    }));
+    .map(({ flag, before, now }) => {
+      const change = `This release comes from ${now.join(', ')}, but the last one came from ${before.join(', ')}`;
+      const flags = before.map((path) => `${flag} ${path}`).join(' ');
+      return { text: isOfGitSource ? change : `${change}. To use those, pass ${flags}`, flag: '-yes' };
+    });
 }

@@ -10,11 +10,17 @@ const instruction = /^[ \t]*([a-z]+)\b(?:.*[\\`][ \t]*\r?\n(?:[ \t]*(?:#.*)?\r?\
 export const hasBindMount = (dockerfile: string): boolean =>
   /^(?![ \t]*#).*--mount=(?!\S*\btype=(cache|tmpfs)\b)/m.test(dockerfile);
 
+/** Returns a step whose name changes with its inputs, so that the steps after it are not taken from the cache. */
+function keyStep(inputs: unknown): string {
+  const key = createHash('sha256').update(JSON.stringify(inputs)).digest('hex');
+  return `ARG SERAI_CACHE_${key.slice(0, 16)}=\n`;
+}
+
 /**
- * Puts an `ARG` before each one in a stage, whose name changes with that one's value. Except in `RUN`, buildah compares
- * only the names of arguments, so `ENV X=$VERSION` would keep an old value.
+ * Puts a key before each `ARG` and here-document of a stage. Except in `RUN`, buildah compares only the names of
+ * arguments, so `ENV X=$VERSION` would keep an old value. After an `ARG`, it ignores a here-document's text (its issue 5656).
  */
-export function withArgumentKeys(dockerfile: string, args: Readonly<Record<string, string>>): string {
+export function withCacheKeys(dockerfile: string, args: Readonly<Record<string, string>>): string {
   const namesIn = (text: string): string[] => text.match(/(?<![=\w.-])[\w.-]+/g)?.slice(1) ?? [];
   let globals = '';
   let isInStage = false;
@@ -23,6 +29,7 @@ export function withArgumentKeys(dockerfile: string, args: Readonly<Record<strin
     if (offset < documentEnd) return text;
     documentEnd = hereDocumentEnd(dockerfile, text, offset);
     isInStage ||= keyword.toUpperCase() === 'FROM';
+    if (documentEnd > 0) return keyStep(dockerfile.slice(offset, documentEnd)) + text;
     if (keyword.toUpperCase() !== 'ARG') return text;
     if (!isInStage) {
       globals += `${text}\n`;
@@ -30,10 +37,7 @@ export function withArgumentKeys(dockerfile: string, args: Readonly<Record<strin
     }
     const inputs = namesIn(text).some((name) => namesIn(globals).includes(name)) ? globals + text : text;
     const values = namesIn(inputs).map((name) => (Object.hasOwn(args, name) ? args[name] : null));
-    const key = createHash('sha256')
-      .update(JSON.stringify([inputs, values]))
-      .digest('hex');
-    return `ARG SERAI_CACHE_${key.slice(0, 16)}=\n${text}`;
+    return keyStep([inputs, values]) + text;
   });
 }
 

@@ -68,3 +68,9 @@ test("keys that a node can't honor are rejected", async (t) => {
   await assert.rejects(list({ definition: { ...rest, flags } }), /support "build.network", "build.ssh"\./);
   await assert.rejects(list({ context: 'https://example.com/app.git' }), /a remote context/);
 });
+
+test('a pointer of Git LFS is not built into an image', async (t) => {
+  const logo = `version https://git-lfs.github.com/spec/v1\noid sha256:${'1'.repeat(64)}\nsize 12345\n`;
+  await assert.rejects(repository(t, { logo })(), /logo is in Git LFS: install git-lfs/);
+  assert.deepEqual(await repository(t, { logo, '.dockerignore': '*' })(), []);
+});

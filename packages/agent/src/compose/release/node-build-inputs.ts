@@ -8,7 +8,8 @@ import { DockerIgnore, listFiles, type PackedEntry } from '#images';
 import { buildInputs } from '#model';
 import type { ComposeBuild } from '../convert/service-context.ts';
 import { rejectSubmodule } from '../read/project.ts';
-import { hasBindMount, withArgumentKeys } from './node-build-cache.ts';
+import { rejectLfsPointers } from './lfs-pointers.ts';
+import { hasBindMount, withCacheKeys } from './node-build-cache.ts';
 
 /** Maximum size in bytes of a Dockerfile or `.dockerignore` that is built on a node. A larger one fails the build. */
 const maxDockerfileBytes = 1024 * 1024;
@@ -84,10 +85,11 @@ export async function listBuildInputs(build: ComposeBuild, root: string): Promis
     (entry) => !isIgnored(entry.path) || files.some((each) => each.path.startsWith(`${entry.path}/`)),
   );
   for (const entry of files) if (entry.kind === 'directory') rejectSubmodule(entry.source);
+  await rejectLfsPointers(files);
   return [
     // A checkout's umask must not show in the image.
     ...kept.map((entry) => ({ ...entry, mode: entry.mode & 0o100 ? entry.mode | 0o755 : 0o644 })),
-    generated(buildInputs.dockerfile, withArgumentKeys(dockerfile, build.args)),
+    generated(buildInputs.dockerfile, withCacheKeys(dockerfile, build.args)),
     // The context is filtered already, so the builder must not apply a file in it.
     generated(buildInputs.ignore, '#\n'),
     generated(buildInputs.flags, flags.map((flag) => `${flag}\0`).join('')),

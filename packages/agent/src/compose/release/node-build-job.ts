@@ -58,7 +58,9 @@ export function buildJob({ id, namespace, node, inputs, emptiesCache }: BuildJob
 
 /** What buildah prints for a mistake in the project or a registry's error, which an empty cache would not fix. */
 const ownMistake =
-  /": exit status \d|checking on sources under|Unknown instruction|no FROM statement|The target .* was not found|pinging container registry|reading manifest/i;
+  /": exit status \d|checking on sources under|Unknown instruction|no FROM statement|The target .* was not found|reading manifest/i;
+/** The last line of buildah's output if a registry is unreachable or limits its requests. */
+const registryOutage = /pinging container registry|toomanyrequests/;
 /** If a layer does not fit, buildah reports only its closed pipe. */
 const fullDisk = /no space left on device|enough free space|ENOSPC|to file: io: read\/write on closed pipe/i;
 
@@ -79,6 +81,11 @@ export function buildFailure(
     `it ran out of ${what}: raise ${key} in plugin "build"`;
   const isOutOfMemory = end.Details?.['oom_killed'] === 'true';
   const lastLine = log.trim().split('\n').at(-1) ?? '';
+  if (registryOutage.test(lastLine))
+    return {
+      error: new AppError('unavailable', `node "${NodeName}" can't pull a base image: ${lastLine}`),
+      blamesCache: false,
+    };
   const why = isOutOfMemory
     ? limit('memory', 'memory_mb')
     : end.Message || (isFull ? limit('disk space', 'disk_mb') : lastLine);

@@ -78,7 +78,7 @@ export function planRelease(
   if (stack.unpinned.length > 0)
     throw new AppError(
       'invalid',
-      `${stack.unpinned.join(', ')} must stay on one node, for its Docker volumes or host paths: name that node with -hostname${pathAdvice(tasksOf(job), inspection.namespace)}`,
+      `${stack.unpinned.join(', ')} must stay on one node, for its Docker volumes or host paths: name that node with the -hostname of "compose up"${pathAdvice(tasksOf(job), inspection.namespace)}`,
     );
 
   const { pulled, optionallyPulled, notUpgraded } = planPulls(inspection, { job, stack });

@@ -3,18 +3,28 @@
 
 import type { Job } from '@serai/api';
 import { AppError } from '#base';
-import { findServiceGroup, runsOnce, serviceNames } from '#model';
+import { everyCheckout, findServiceGroup, isStoppedGroup, runsOnce, serviceNames } from '#model';
 import { type ComposeProject, resolveCompose } from '../convert/convert.ts';
 import type { ServiceSelection, UpRequest } from './existing-project.ts';
 
-/** Selects the services of the chosen profiles, and those without one. Undefined if the job has none of another profile. */
+const runningServices = (job: Job): string[] =>
+  serviceNames(job).filter((name) => {
+    const group = findServiceGroup(job, name);
+    return !job.Stop && group !== undefined && !isStoppedGroup(group) && !runsOnce(group);
+  });
+
+/**
+ * Selects the services of the chosen profiles, and those without one. A Git source also selects those that keep running,
+ * so that none stays at an older commit. Undefined if the job has no other service.
+ */
 export function profileSelection(
   source: ComposeProject,
   { profiles }: Pick<UpRequest, 'profiles'>,
   job: Job | undefined,
 ): ServiceSelection | undefined {
   if (!job) return undefined;
-  const { services, leftOut } = resolveCompose({ ...source, profiles, named: [] }).file;
+  const named = source.checkout === everyCheckout ? runningServices(job) : [];
+  const { services, leftOut } = resolveCompose({ ...source, profiles, named }).file;
   const hasOthers = serviceNames(job).some((name) => leftOut.includes(name));
   if (!hasOthers) return undefined;
   if (Object.keys(services).length === 0)

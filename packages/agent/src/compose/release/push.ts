@@ -15,6 +15,7 @@ import {
   pushLocalImage,
 } from '#images';
 import {
+  everyCheckout,
   findServiceTask,
   parsePushedReference,
   pushedImageName,
@@ -25,6 +26,7 @@ import {
 import type { ComposeBuild, PushedContent } from '../convert/service-context.ts';
 import type { ConvertedStack } from '../convert/stack.ts';
 import { type ImageSources, isStoredPrivate, type PrivateSource, storedTagOf } from './image-sources.ts';
+import { rejectLfsPointers } from './lfs-pointers.ts';
 import type { ComposeSession } from './session.ts';
 import { withOrigins } from './upload-origins.ts';
 import { uploadOwners } from './upload-owners.ts';
@@ -220,6 +222,7 @@ async function pushChangedFiles(
       const owned =
         listed.kept && !upload.isRecreated ? undefined : await withImageUser(upload, listed.entries);
       const push = async (): Promise<string> => {
+        if (upload.checkout === everyCheckout) await rejectLfsPointers(listed.entries);
         const sent = await withOrigins({ ...listed, entries: owned ?? listed.entries }, upload, env);
         const result = await session.pushing(name, (onProgress) =>
           pushEntries(sent.entries, { client, name, signal, onProgress }),

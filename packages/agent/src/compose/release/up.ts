@@ -2,7 +2,7 @@
 // `compose up`: inspects a project, plans its release, checks that no data is at stake, builds, and applies the plan.
 
 import { allowListAttribute, IngressSettings, make, type Operation, routes, unlessStatus } from '@serai/api';
-import { tasksOf } from '#model';
+import { everyCheckout, tasksOf } from '#model';
 import type { ComposeProject } from '../convert/convert.ts';
 import { checkNoErrors, type Finding, findingsOf, rankedFindings } from '../convert/findings.ts';
 import { localCertificatesNote } from '../convert/traefik.ts';
@@ -26,6 +26,7 @@ import { convertRelease, planRelease, type ReleasePlan } from './plan.ts';
 import { checkImagePlatforms, type PushSession, pushProject } from './push.ts';
 import { narrowedPlan, releasedPart } from './selection.ts';
 import type { ComposeSession } from './session.ts';
+import { ignoredFilesLost } from './upload-origins.ts';
 import { writtenDataLeftBehind } from './volumes.ts';
 import { checkWritableLayers } from './writable-layer.ts';
 
@@ -98,7 +99,8 @@ async function reviewChange(session: UpSession, inspection: Inspection, { job, s
   const volumes = { used: stack.hostVolumes, existing: inspection.namespaceVolumes };
   const renamed = previous ? [] : await renamedProjectNotes(session, job.ID, volumes);
   await session.confirm([
-    ...otherFiles(record?.Files ?? undefined, request.files),
+    ...otherFiles(record?.Files ?? undefined, request.files, inspection.source.checkout === everyCheckout),
+    ...(await ignoredFilesLost(stack.uploads)),
     ...removedServices(previous, job),
     ...(await writtenDataLeftBehind(session, inspection, job)),
     ...renamed.map((text): ReleaseLoss => ({ text, flag: '-yes' })),

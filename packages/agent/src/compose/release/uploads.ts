@@ -3,17 +3,21 @@
 
 import { AppError, localPlatform } from '#base';
 import { filesId, listFiles, type PackedEntry, type PushResult } from '#images';
-import { mountModeKey, parsePushedReference, pushedReference, shortDigest } from '#model';
+import { everyCheckout, mountModeKey, parsePushedReference, pushedReference, shortDigest } from '#model';
 import type { Upload } from '../convert/service-context.ts';
 import { isDatabaseDirectory } from '../read/database-directory.ts';
 
-/** Gives an entry its owner and mode. Outside Linux, Docker lets every container use it, so the service's user gets it. */
+/**
+ * Gives an entry its owner and mode. Outside Linux, Docker lets every container use it, so the service's user gets it.
+ * So it does what fills a volume from a Git source, since a repository has no owners.
+ */
 export function withOwner(
   entry: PackedEntry,
-  { user, isSeed }: Pick<Upload, 'user' | 'isSeed'>,
+  { user, isSeed, checkout }: Pick<Upload, 'user' | 'isSeed'> & Partial<Pick<Upload, 'checkout'>>,
   isLinux = localPlatform.runsAgents,
 ): PackedEntry {
-  if (isLinux || !entry.local) return { ...entry, ...entry.local };
+  const hasOwners = isLinux && !(isSeed && checkout === everyCheckout);
+  if (hasOwners || !entry.local) return { ...entry, ...entry.local };
   const [, uid, gid = '0'] = /^(\d+)(?::(\d+))?$/.exec(user) ?? [];
   if (uid !== undefined) return { ...entry, uid: Number(uid), gid: Number(gid) };
   return isSeed && entry.kind === 'directory' ? { ...entry, mode: 0o777 } : entry;

@@ -21,6 +21,8 @@ export interface GitReleaseRequest {
   /** The losses that the leader knows of, and all that someone has accepted. */
   readonly losses: readonly string[];
   readonly accepted: readonly string[];
+  /** Those of its env files that no release of the source has read yet. */
+  readonly newEnvFiles: readonly string[];
 }
 
 /** Why a commit's release was not submitted. It stays `queued` if the cause may pass. */

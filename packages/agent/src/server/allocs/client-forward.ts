@@ -42,7 +42,11 @@ import type { AccessGuard } from '../authz/guard.ts';
 import { pipeStreams } from '../cluster/pipe.ts';
 import { callNode, streamNode } from '../cluster/to-node.ts';
 import { type Endpoint, endpoint, type StreamEndpoint, streamEndpoint } from '../core/endpoint.ts';
-import { requireExecPermissions, requireUserPermissions } from '../jobs/job-permissions.ts';
+import {
+  requireExecPermissions,
+  requireFilePermissions,
+  requireUserPermissions,
+} from '../jobs/job-permissions.ts';
 import type { AllocContext } from './context.ts';
 
 /** Returns the RPC endpoints that forward a call to a client node. */
@@ -130,6 +134,8 @@ function streamToAlloc(context: AllocContext, method: StreamMethod): StreamEndpo
       method === FileSystem_Snapshot && rpc.guard.caller.kind === 'node'
         ? predecessorOf(context, request.AllocID, rpc.guard)
         : allocOf(context, request.AllocID, rpc.guard);
+    if (method === FileSystem_Stream || method === FileSystem_Snapshot)
+      requireFilePermissions(rpc.guard, alloc);
     if (method === Allocations_Exec) {
       const node = must(context.store.snapshot().node(alloc.NodeID), 'node of the allocation');
       requireExecPermissions(rpc.guard, { alloc, node, taskName: String(request['Task'] ?? '') });

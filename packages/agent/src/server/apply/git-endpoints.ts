@@ -220,6 +220,10 @@ function replacedSource(state: StateReader, name: string, spec: GitSourceSpec): 
     rejectInvalidObject(["a source's namespace cannot be changed"]);
   if (!before && !state.namespace(spec.Namespace))
     rejectInvalidObject([`namespace ${JSON.stringify(spec.Namespace)} does not exist`]);
+  const { BuildNode = '' } = spec.Compose ?? {};
+  const isNewNode = BuildNode !== '' && BuildNode !== before?.Compose?.BuildNode;
+  if (isNewNode && !state.list('nodes').some(({ Name }) => Name === BuildNode))
+    rejectInvalidObject([`no node has the name ${JSON.stringify(BuildNode)}: see "serai node status"`]);
   rejectInvalidObject(
     (spec.Policies ?? [])
       .filter((policy) => !aclPolicy(state, policy))

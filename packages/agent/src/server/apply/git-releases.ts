@@ -11,6 +11,7 @@ import {
   type StateReader,
   withGitCommit,
   withGitProject,
+  withGitRetry,
 } from '#state';
 import { openGitSecrets } from '../keyring/git-secrets.ts';
 import type { ApplyContext, ComposeCheckout } from './context.ts';
@@ -34,6 +35,12 @@ interface Attempt {
 const releasingCommit = ({ Commits }: GitSourceRow): GitCommit | undefined =>
   Commits?.find(({ State }) => State === 'releasing');
 
+/** Whether a source's commit was blocked for a stop or a release by someone else that no longer applies. */
+const hasOutdatedBlock = (state: StateReader, source: GitSourceRow): boolean =>
+  source.Commits?.[0]?.State === 'blocked' &&
+  Boolean(source.Override) &&
+  gitOverride(state, source) !== source.Override;
+
 /** Builds and releases the commits that syncs have queued. All progress is in the state, so the next leader continues. */
 export class GitReleases {
   readonly #context: ApplyContext;
@@ -55,6 +62,8 @@ export class GitReleases {
     for (const [name, attempt] of this.#attempts)
       if (!isCurrent(attempt, state.get('gitSources', name))) attempt.abort.abort();
     for (const source of state.list('gitSources')) {
+      if (hasOutdatedBlock(state, source))
+        term.run(`blocked commit of Git source ${source.Name}`, () => this.#unblock(source.Name));
       const commit = releasingCommit(source);
       const operation = commit && state.get('operations', commit.OperationID);
       // The build's log is stored first.
@@ -66,6 +75,14 @@ export class GitReleases {
           );
         });
     }
+  }
+
+  async #unblock(name: string): Promise<void> {
+    const { writes, clock } = this.#context;
+    await writes.write('retry Git commit', (tx) => {
+      const source = tx.get('gitSources', name);
+      if (source && hasOutdatedBlock(tx, source)) tx.put('gitSources', withGitRetry(source, clock.nowIso()));
+    });
   }
 
   /** Whether a source's newest commit waits for its files. */
@@ -143,8 +160,11 @@ export class GitReleases {
     signal: AbortSignal,
   ): Promise<void> {
     const { clock } = this.#context;
-    const begun = { State: 'building', Reason: '', Log: '', Started: clock.nowIso() };
-    const source = await this.#change(name, attempt, (row, commit) => withGitCommit(row, commit, begun));
+    const begun = { State: 'building', Log: '', Started: clock.nowIso() };
+    const source = await this.#change(name, attempt, (row, commit, state) => ({
+      ...withGitCommit(row, commit, begun),
+      Override: gitOverride(state, row) ?? '',
+    }));
     if (!source) return;
     attempt.isBuilding = true;
 
@@ -189,9 +209,8 @@ export class GitReleases {
   }
 
   #requestFor(source: GitSourceRow): GitReleaseRequest {
-    const { keyring, store } = this.#context;
+    const { keyring } = this.#context;
     const { Token, Values } = openGitSecrets(keyring, source);
-    const override = gitOverride(store.snapshot(), source);
     return {
       source: source.Name,
       namespace: source.Namespace,
@@ -201,7 +220,8 @@ export class GitReleases {
       path: source.Path,
       compose: source.Compose ?? make(GitCompose, {}),
       values: Values ?? {},
-      losses: override ? [override] : [],
+      losses: source.Override ? [source.Override] : [],
+      newEnvFiles: (source.Compose?.EnvFiles ?? []).filter((name) => !source.KnownEnvFiles?.includes(name)),
       accepted: source.Commits?.[0]?.Accepted ?? [],
     };
   }

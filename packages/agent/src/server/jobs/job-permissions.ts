@@ -12,7 +12,14 @@ import {
 } from '@serai/api';
 import type { Action } from '#acl';
 import { AppError, must, runToCompletion } from '#base';
-import { containerAccount, findTaskGroup, isNomadNode, optionDenyingUser, publishedUserPolicy } from '#model';
+import {
+  buildTaskSchema,
+  containerAccount,
+  findTaskGroup,
+  isNomadNode,
+  optionDenyingUser,
+  publishedUserPolicy,
+} from '#model';
 import type { StateReader } from '#state';
 import type { Submitter } from '../admission/rule.ts';
 import { evaluateSentinelPolicies } from '../admission/sentinel-policies.ts';
@@ -101,6 +108,16 @@ export function requireExecPermissions(
   if (task && isIsolated(node, task.Driver)) return;
   if (task?.Driver === 'raw_exec' && alloc.Job?.ConfinedAs && nodeSupports(node, 'confinedRawExec')) return;
   guard.demand({ on: 'namespace', namespace: alloc.Namespace, capability: 'alloc-node-exec' });
+}
+
+/**
+ * Requires `submit-job` to read the files of an image's build, which have its arguments. Whoever may submit jobs can read
+ * the namespace's secrets anyway. @throws AppError `denied`
+ */
+export function requireFilePermissions(guard: Pick<AccessGuard, 'demand'>, alloc: Allocation): void {
+  const tasks = findTaskGroup(alloc.Job, alloc.TaskGroup)?.Tasks ?? [];
+  if (tasks.some(({ Driver }) => Driver === buildTaskSchema.driver))
+    guard.demand({ on: 'namespace', namespace: alloc.Namespace, capability: 'submit-job' });
 }
 
 /** Lets a command choose its user only if the caller could submit the task with that user. @throws AppError `denied` */

@@ -123,7 +123,15 @@ export async function editNames(
       stamp: stamp(),
     });
     touchProjectVariable(tx, name);
-    retryWithNewValues(tx, name, { needsRelease: NeedsRelease, nowIso: context.clock.nowIso() });
+    // Such a name may be that of a build argument, or of a variable that the last release left out for lack of a value.
+    const used = new Set(nameUses(items).map((use) => use.name));
+    const isUnapplied = [...changes].some(
+      ([each, value]) => value !== (stored.get(each) ?? null) && (!used.has(each) || fixed.includes(each)),
+    );
+    retryWithNewValues(tx, name, {
+      needsRelease: NeedsRelease || isUnapplied,
+      nowIso: context.clock.nowIso(),
+    });
 
     // A repeated command waits for the first one's result.
     return { Operation: started ?? openEditOf(tx, name, [...keys.keys()]), NeedsRelease };

@@ -108,8 +108,11 @@ function replacedRelease(state: StateReader, source: GitSourceRow): string | und
   const release = decidingRelease(state, source);
   if (!release || release.Time === KnownRelease || release.By === `git:${Name}`) return undefined;
   const isRollback = release.Kind === 'rollback';
-  const isOfBranch =
-    release.Commit !== '' && [AppliedCommit, source.Commits?.[0]?.Commit].includes(release.Commit);
+  const fetched = (source.Commits ?? []).map(({ Commit }) => Commit);
+  const sinceApplied = fetched.includes(AppliedCommit)
+    ? fetched.slice(0, fetched.indexOf(AppliedCommit))
+    : fetched;
+  const isOfBranch = release.Commit !== '' && [AppliedCommit, ...sinceApplied].includes(release.Commit);
   if (!isRollback && isOfBranch) return undefined;
   const by = release.By && ` by ${release.By}`;
   return `project ${Project} runs release ${release.Number}, a ${isRollback ? 'rollback' : 'manual release'}${by}, which a release would replace`;
@@ -138,6 +141,7 @@ export function recordGitRelease(
     throw new AppError('unavailable', `someone else is changing project ${release.ID}`);
   tx.put('gitSources', {
     KnownRelease: decidingRelease(tx, source)?.Time ?? 0,
-    ...withGitCommit(source, newest, { State: 'releasing', OperationID: release.operationId }),
+    ...withGitCommit(source, newest, { State: 'releasing', Reason: '', OperationID: release.operationId }),
+    KnownEnvFiles: source.Compose?.EnvFiles ?? [],
   });
 }

@@ -4,13 +4,17 @@
 import { type GitCommit, type GitSource, gitHookPath } from '@serai/api';
 import type { StateReader } from '../reader.ts';
 import type { GitSourceRow } from '../tables/apply-rows.ts';
-import { gitOverride } from './git-commits.ts';
+import { awaitsGitRelease, gitOverride } from './git-commits.ts';
 import { ingressSettingsRow } from './ingress.ts';
 
-/** Returns the commit whose problem a source has. An earlier failure counts until a later commit has a result. */
+/** Whether a commit's last attempt has met an outage. Another may be under way. */
+export const isWaitingOutOutage = (commit: GitCommit): boolean =>
+  awaitsGitRelease(commit) && commit.Reason !== '';
+
+/** Returns the commit whose problem a source has. An earlier failure or outage counts until a later attempt has a result. */
 export function troubledCommit({ Commits }: GitSourceRow): GitCommit | undefined {
-  const decided = Commits?.find(({ State, Reason }) =>
-    State === 'queued' ? Reason !== '' : ['released', 'failed', 'blocked'].includes(State),
+  const decided = Commits?.find(
+    (commit) => isWaitingOutOutage(commit) || ['released', 'failed', 'blocked'].includes(commit.State),
   );
   return decided?.State === 'released' ? undefined : decided;
 }
@@ -36,7 +40,7 @@ export function gitWebhookUrl(state: StateReader, name: string): string {
 
 /** Returns a source without its credentials. For a Compose project, `Error` and `Held` come from its commits. */
 export function gitSourceView(state: StateReader, row: GitSourceRow, withLogs = false): GitSource {
-  const { Sealed: _sealed, KnownRelease: _known, ...stored } = row;
+  const { Sealed: _sealed, KnownRelease: _known, Override: _override, KnownEnvFiles: _files, ...stored } = row;
   const source = row.Webhook ? { ...stored, WebhookURL: gitWebhookUrl(state, row.Name) } : stored;
   const [newest] = row.Commits ?? [];
   if (!newest) return source;
@@ -48,13 +52,13 @@ export function gitSourceView(state: StateReader, row: GitSourceRow, withLogs = 
     ...source,
     Commits: (row.Commits ?? []).map((each) => ({
       ...each,
-      Reason: (each.State === 'queued' && row.Error) || each.Reason,
+      Reason: each.State === 'building' ? '' : (each.State === 'queued' && row.Error) || each.Reason,
       Log: withLogs ? each.Log : '',
     })),
     Held: override ? [`${override}. To release the commit again: ${acceptCommand(row, newest)}`] : [],
     ...(troubled && {
       Error: `commit ${troubled.Commit.slice(0, 12)}: ${troubled.Reason}${command ? `\nTo continue: ${command}` : ''}`,
-      FailingSince: troubled.State === 'queued' ? troubled.Fetched : troubled.Ended,
+      FailingSince: isWaitingOutOutage(troubled) ? troubled.Fetched : troubled.Ended,
     }),
   };
 }

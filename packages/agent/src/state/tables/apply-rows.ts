@@ -9,6 +9,10 @@ export interface GitSourceRow extends GitSource {
   readonly Sealed: string;
   /** The `Time` of the last release of its Compose project that it has made or replaced, or 0. Absent until its project is known. */
   readonly KnownRelease?: number;
+  /** What others had done to its project when its last build began, and its release would undo, or ''. */
+  readonly Override?: string;
+  /** The env files that its last release has read. */
+  readonly KnownEnvFiles?: readonly string[];
 }
 
 /** Records that a source, which is a directory or a Git repository, declares or created an object. */

@@ -55,6 +55,7 @@ async function start(t: TestContext) {
     },
   });
   await new TestProject(cluster).addNode();
+  const BuildNode = [...cluster.state.list('nodes')][0]?.Name ?? '';
   const AuthToken = (await cluster.call(ACL_Bootstrap, {})).Tokens?.[0]?.SecretID ?? '';
   const named = { Name: 'shop', AuthToken };
   const settle = async () => {
@@ -72,7 +73,7 @@ async function start(t: TestContext) {
     Object.assign(head, { commit: digit.repeat(40), outcome });
     return cluster.state.get('gitSources', 'shop')
       ? settle()
-      : put({ Compose: make(GitCompose, { BuildNode: 'n' }) });
+      : put({ Compose: make(GitCompose, { BuildNode }) });
   };
   return { cluster, named, head, requests, stopped, settle, put, push };
 }
@@ -83,10 +84,12 @@ test('a failed commit waits for values or a person, and an outage does not fail 
   // The previous release's CLI sends no Compose settings.
   assert.deepEqual(await put({ Interval: 6e9 }), ['a failed']);
   assert.equal(requests.length, 1);
+  assert.notEqual(requests[0]?.compose.BuildNode, '');
+  await assert.rejects(put({ Compose: make(GitCompose, { BuildNode: 'typo' }) }), /no node has the name/);
   head.outcome = { State: 'queued', Reason: 'the node is down' };
   await cluster.call(Project_Env, { AuthToken: named.AuthToken, JobID: 'shop', Items: { KEY: 'value' } });
   assert.deepEqual(await settle(), ['a queued', 'a failed']);
-  assert.deepEqual([requests[1]?.values, requests[1]?.compose.BuildNode], [{ KEY: 'value' }, 'n']);
+  assert.deepEqual([requests[1]?.values, requests[1]?.compose.BuildNode], [{ KEY: 'value' }, requests[0]?.compose.BuildNode]);
   head.outcome = 'submit';
   await settle();
   assert.deepEqual(await settle(), ['a released', 'a failed']);
@@ -131,6 +134,51 @@ test('a stopped service holds a source, and so does a shutdown after its branch 
   await put({ Branch: 'other' });
   assert.equal((await push('c'))[0], 'c blocked');
   assert.match(requests.at(-1)?.losses.join() ?? '', /was shut down/);
+});
+
+test('a commit that a stopped service has blocked continues once that is started', async (t) => {
+  const { cluster, named, settle, push } = await start(t);
+  const web = { AuthToken: named.AuthToken, JobID: 'shop', Services: ['web'] };
+  await push('a');
+  await cluster.call(Project_Control, { ...web, Action: 'stop' });
+  await settle();
+  assert.equal((await push('b'))[0], 'b blocked');
+  await cluster.call(Project_Control, { ...web, Action: 'start' });
+  await settle();
+  assert.equal((await settle())[0], 'b released');
+});
+
+test('a manual release of a commit that was fetched since the applied one does not hold a source', async (t) => {
+  const { cluster, named, settle, push } = await start(t);
+  await push('a');
+  await push('b', { State: 'queued', Reason: 'the node is down' });
+  const Commit = 'b'.repeat(40);
+  const byHand = { Job: mockProjectJob(Commit), Items: { web__KEY: 'a' }, Options: { Commit } };
+  await cluster.call(Project_Release, { ...byHand, AuthToken: named.AuthToken });
+  await settle();
+  await push('c');
+  assert.equal((await settle())[0], 'c released');
+});
+
+test('an outage stays a problem while its commit is tried again', async (t) => {
+  const { cluster, named, head, settle, push } = await start(t);
+  await push('a', { State: 'queued', Reason: 'the node is down' });
+  head.outcome = 'hang';
+  await settle();
+  assert.deepEqual(await settle(), ['a building']);
+  assert.match((await cluster.call(GitSource_Get, named)).Source?.Error ?? '', /the node is down/);
+});
+
+test('a value that no running service takes has the commit released again', async (t) => {
+  const { cluster, named, settle, push } = await start(t);
+  await push('a');
+  await cluster.call(Project_Env, {
+    AuthToken: named.AuthToken,
+    JobID: 'shop',
+    Items: { BUILD_ARGUMENT: 'x' },
+  });
+  await settle();
+  assert.deepEqual(await settle(), ['a released', 'a released']);
 });
 
 test('a manual release holds a source whose own commits have all failed', async (t) => {

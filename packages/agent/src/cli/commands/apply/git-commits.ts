@@ -5,6 +5,7 @@ import { ApiError, type GitCommit, type GitSource, isGitCommitOpen, routes } fro
 import { AppError, retry } from '#base';
 import type { CommandContext } from '../../command.ts';
 import type { Api } from '../../connection/api.ts';
+import { failedOutput } from '../../monitor/failed-output.ts';
 import { formatAge } from '../../output/format.ts';
 import { formatList } from '../../output/ui.ts';
 
@@ -38,12 +39,36 @@ export const commitTable = (commits: readonly GitCommit[], nowMs: number): strin
     ]),
   ]);
 
+/** Prints the last output of the tasks that have made a commit's release fail, while their allocations exist. */
+async function printFailedTasks(
+  { ui, signal }: CommandContext,
+  client: Api['client'],
+  { Namespace: namespace, Project: id = '' }: GitSource,
+  { State, OperationID, Started, Ended }: GitCommit,
+): Promise<void> {
+  if (State !== 'failed' || OperationID === '') return;
+  const all = await client.with({ namespace }).value(routes.jobs.allocations, { params: { id }, signal });
+  const own = (all ?? []).filter(
+    ({ CreateTime }) => CreateTime / 1e6 >= Date.parse(Started) && CreateTime / 1e6 <= Date.parse(Ended),
+  );
+  for (const { title, lines } of await failedOutput({ client }, own, signal))
+    ui.output([`    ${title}`, ...lines].join('\n      '));
+}
+
 /** Prints the log and the result of the latest attempt to release a commit. */
-export function printCommitLog({ ui }: CommandContext, { Name, Commits }: GitSource, wanted: string): number {
+export async function printCommitLog(
+  context: CommandContext,
+  client: Api['client'],
+  source: GitSource,
+  wanted: string,
+): Promise<number> {
+  const { ui } = context;
+  const { Name, Commits } = source;
   const found = Commits?.find(({ Commit }) => wanted === 'latest' || Commit.startsWith(wanted));
   if (!found) throw new AppError('not-found', `the history of Git source "${Name}" has no commit ${wanted}`);
   if (found.Log === '') ui.warn('No log: the commit has not been built, or your token lacks read-logs.');
   else ui.output(found.Log.trimEnd());
+  await printFailedTasks(context, client, source, found);
   ui.output(`==> Commit ${found.Commit.slice(0, 12)}: ${found.State}${found.Reason && `: ${found.Reason}`}`);
   return 0;
 }
@@ -71,6 +96,7 @@ export async function followCommit(
     const text = unprinted(newest.Log, printed);
     if (text !== '') context.ui.output(text.trimEnd());
     printed = newest.Log;
+    await printFailedTasks(context, client, source, newest);
 
     // Right after the sync, the reason may still be that of an earlier attempt.
     const isWaiting = newest.State === 'queued' && newest.Reason !== '' && !isFirst;

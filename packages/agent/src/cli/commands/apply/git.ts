@@ -295,7 +295,7 @@ of its Compose project.`,
     const { client, namespace, namespaceGiven } = connect(context, flags);
     if (args.length > 0 || flags.has('log')) {
       const value = await client.value(routes.gitSources.get, nameOf(args));
-      if (flags.has('log')) return printCommitLog(context, value, flags.text('log'));
+      if (flags.has('log')) return await printCommitLog(context, client, value, flags.text('log'));
       if (!(await printData(context, flags, { value, schema: schemaOf(routes.gitSources.get) })))
         show(context, value);
       return 0;

@@ -5,6 +5,7 @@ import {
   acceptCommand,
   type GitSourceRow,
   gitSourceView,
+  isWaitingOutOutage,
   type StateReader,
   troubledCommit,
   unblockCommand,
@@ -19,11 +20,11 @@ const summaryOf = (text: string): string => text.split('\n').slice(0, 3).join(' 
 
 /** Describes a Compose project's commit that has failed, needs a person, or waits for an outage to end. */
 function commitIssue(source: GitSourceRow, commit: GitCommit) {
-  const { State, Reason, MissingValues, Fetched, Ended } = commit;
+  const { Reason, MissingValues, Fetched, Ended } = commit;
   const named = `Commit ${commit.Commit.slice(0, 12)} of Git source ${source.Name}`;
   const command = unblockCommand(source, commit);
   const common = { why: summaryOf(Reason), part: commit.Commit, sinceMs: Date.parse(Ended) };
-  if (State === 'queued')
+  if (isWaitingOutOutage(commit))
     return {
       ...common,
       ...ofKind('git-commit-waiting'),
@@ -38,6 +39,7 @@ function commitIssue(source: GitSourceRow, commit: GitCommit) {
       ...ofKind('git-commit-failed'),
       what: `${named} has failed`,
       next: 'read its log, and push a fix',
+      command: `serai git status -log=${commit.Commit.slice(0, 12)} ${source.Name}`,
     };
   return {
     ...common,

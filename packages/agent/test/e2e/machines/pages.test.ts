@@ -20,7 +20,6 @@ const skip = skipWithoutMachines();
  */
 const everywhere = [
   'README.md',
-  'docs/guides/getting-started.md',
   'docs/guides/jobs.md',
   'docs/guides/services.md',
   'docs/guides/operating.md',
@@ -39,7 +38,7 @@ const secured = [
   'docs/guides/state.md',
 ];
 /** The pages that CI follows. */
-const firstPages = ['README.md', 'docs/guides/getting-started.md', 'docs/security/hardening.md'];
+const firstPages = ['README.md', 'docs/security/hardening.md'];
 
 /** Commands that are skipped, because other tests cover them or they need something that no test machine has. */
 const leftOut: readonly (readonly [pattern: RegExp, because: string])[] = [

@@ -47,6 +47,8 @@ function readTutorial(name: string, usual: string): { steps: TutorialStep[]; fil
   return { steps, file: blocks.find(({ info }) => info === 'hcl' || info === 'yaml')?.text ?? '' };
 }
 
+/** The tutorial for one machine. */
+export const firstTutorial = readTutorial('guides/getting-started', 'm1');
 /** The main tutorial, which deploys examples/shop. */
 export const appTutorial = readTutorial('tutorials/production-app', 'laptop');
 /** The steps that replace `machine add` on machines without SSH and systemd. */

@@ -125,8 +125,8 @@ export const tenantChecks: readonly SecurityCheck[] = [
   {
     id: 'tenant-raw-exec',
     severity: 'high',
-    title: 'Only management tokens can run raw_exec tasks',
-    why: "a raw_exec task runs without isolation as the agent's user, so its submitter controls the node",
+    title: 'No tenant can run unconfined raw_exec tasks',
+    why: "an unconfined raw_exec task runs as the agent's user, so its submitter controls the node",
     find: (facts) => (facts.rawExecExposures ?? []).map((exposure) => rawExecFinding(exposure, facts)),
   },
   {

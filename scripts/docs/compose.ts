@@ -6,15 +6,24 @@ import { type Sections, table } from './page.ts';
 
 const shown = (path: string): string => `\`${path.replace('services.*.', '').replaceAll('.[]', '[]')}\``;
 
+/** Keeps the prefix of a service's key if a top-level key in another row would otherwise look the same. */
+const shownIn = (rule: ComposeKeyRule, path: string): string =>
+  composeKeys.some((other) => other !== rule && other.paths.some((each) => `services.*.${each}` === path))
+    ? `\`${path}\``
+    : shown(path);
+
 function rowsOf(wanted: ComposeKeyRule['support']): string[][] {
   return composeKeys
     .filter(({ support }) => support === wanted)
-    .map(({ paths, text, except = [] }) => [
-      [...new Set(paths.map(shown))].join(', '),
-      except.length > 0
-        ? `${text} (${wanted === 'rejected' ? 'except' : 'no warning for'} ${except.map(shown).join(' or ')})`
-        : text,
-    ]);
+    .map((rule) => {
+      const { paths, text, except = [] } = rule;
+      return [
+        [...new Set(paths.map((path) => shownIn(rule, path)))].join(', '),
+        except.length > 0
+          ? `${text} (${wanted === 'rejected' ? 'except' : 'no warning for'} ${except.map(shown).join(' or ')})`
+          : text,
+      ];
+    });
 }
 
 /** Returns the generated tables of Compose keys. */

@@ -22,7 +22,7 @@ if (isInDockerBox(import.meta.filename))
     t.after(() => machine.stop());
     const { daemon, directory } = machine;
     // There is no registry, so the image is made from the host's BusyBox.
-    for (const name of ['httpd', 'rm']) symlinkSync('busybox', join(daemon.imageRoot, 'bin', name));
+    for (const name of ['httpd', 'rm', 'tee']) symlinkSync('busybox', join(daemon.imageRoot, 'bin', name));
     daemon.import(daemon.imageRoot, 'busybox:1');
     machine.file('compose.yaml', firstTutorial.file);
 

@@ -22,7 +22,14 @@ function read(t: TestContext, files: Record<string, string>, compose: Partial<Gi
     if (name.endsWith('/')) mkdirSync(join(root, name), { recursive: true });
     else writeFileSync(join(root, name), text);
   const names = { source: 'git', namespace: 'dev', token: '', commit: '', repository: 'shop', path: '' };
-  const request = { ...names, compose: make(GitCompose, compose), values: {}, losses: [], accepted: [], newEnvFiles: [] };
+  const request = {
+    ...names,
+    compose: make(GitCompose, compose),
+    values: {},
+    losses: [],
+    accepted: [],
+    newEnvFiles: [],
+  };
   return readCheckout(root, request, {});
 }
 const service = (keys: string): string => `services:\n  web: { image: web, ${keys} }`;
@@ -59,7 +66,9 @@ test('a submodule is not mounted as an empty directory', async (t) => {
 test('a mount that stays on its node fails a commit that has files for it', async (t) => {
   const convert = async (files: Record<string, string>) => {
     const source = await read(t, { 'compose.yaml': service('volumes: ["./html:/html"]'), ...files });
-    const earlier = new Map([['web', { node: undefined, task: undefined, binds: new Map([['/html', '/srv/shop/html']]) }]]);
+    const earlier = new Map([
+      ['web', { node: undefined, task: undefined, binds: new Map([['/html', '/srv/shop/html']]) }],
+    ]);
     const place = { earlier, earlierPathSources: { '/srv/shop/html': ['html'] }, node: { hostname: 'm1' } };
     const { findings } = convertCompose({
       ...source,

@@ -41,7 +41,8 @@ class Blocked extends Error {
 
 /** @throws Blocked unless someone has accepted all of these losses for the commit */
 function requireConsent({ accepted }: GitReleaseRequest, Losses: readonly string[]): void {
-  if (Losses.some((text) => !accepted.includes(text))) throw new Blocked({ Losses, Reason: Losses.join('\n') });
+  if (Losses.some((text) => !accepted.includes(text)))
+    throw new Blocked({ Losses, Reason: Losses.join('\n') });
 }
 
 /** Builds and submits a commit's release, or reports why not. */
@@ -105,7 +106,10 @@ async function readWithValues(
 
   // A committed env file usually has the values for development.
   if (stored.size > 0)
-    requireConsent(request, request.newEnvFiles.map((name) => `the values in ${name} would replace those that the cluster stores`));
+    requireConsent(
+      request,
+      request.newEnvFiles.map((name) => `the values in ${name} would replace those that the cluster stores`),
+    );
 
   const read = first.length > 0 ? await readCheckout(root, request, Object.fromEntries(first)) : ofFiles;
   const source = await withClusterValues(session, read);
@@ -164,7 +168,10 @@ function sessionOf(request: GitReleaseRequest, around: Surroundings, log: Releas
       for (const { text } of shownFindings(findings, { verbose: false })) session.note(text);
     },
     confirm: async (losses) =>
-      requireConsent(request, [...request.losses, ...losses.map(({ text }) => text.replaceAll(`${root}/`, ''))]),
+      requireConsent(request, [
+        ...request.losses,
+        ...losses.map(({ text }) => text.replaceAll(`${root}/`, '')),
+      ]),
     follow: () => Promise.reject(new AppError('internal', 'only the leader follows this release')),
     buildOutput: (chunk) => log.write(chunk),
     pushing: (_, push) => push(() => {}),

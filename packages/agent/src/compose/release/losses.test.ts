@@ -125,7 +125,7 @@ test('a Git source releases the running services of other profiles, but no stopp
     },
   };
   const job = stored(services, ['*']);
-  const TaskGroups = job.TaskGroups?.map((each) =>
+  const TaskGroups = (job.TaskGroups ?? []).map((each) =>
     ['debug', 'last'].includes(each.Name) ? withStop(each, true) : each,
   );
   const selected = (checkout: string) =>

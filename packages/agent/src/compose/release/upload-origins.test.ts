@@ -28,7 +28,9 @@ test('a Git source asks before it replaces a copy that has ignored files', async
   const lossCount = async (before: readonly string[], after: readonly string[]): Promise<number> => {
     const byHand = checkout(t, before);
     const sent = await withOrigins(await listUpload(byHand), byHand, { PATH: process.env['PATH'] });
-    const earlier = uploadReference('shop/web:files', sent, { image: { ID: `sha256:${'1'.repeat(64)}` } } as never);
+    const earlier = uploadReference('shop/web:files', sent, {
+      image: { ID: `sha256:${'1'.repeat(64)}` },
+    } as never);
     const fromGit = { ...checkout(t, after), checkout: everyCheckout, earlier };
     return (await ignoredFilesLost(new Map([['web', [fromGit]]]))).length;
   };

@@ -40,7 +40,13 @@ export function gitWebhookUrl(state: StateReader, name: string): string {
 
 /** Returns a source without its credentials. For a Compose project, `Error` and `Held` come from its commits. */
 export function gitSourceView(state: StateReader, row: GitSourceRow, withLogs = false): GitSource {
-  const { Sealed: _sealed, KnownRelease: _known, Override: _override, KnownEnvFiles: _files, ...stored } = row;
+  const {
+    Sealed: _sealed,
+    KnownRelease: _known,
+    Override: _override,
+    KnownEnvFiles: _files,
+    ...stored
+  } = row;
   const source = row.Webhook ? { ...stored, WebhookURL: gitWebhookUrl(state, row.Name) } : stored;
   const [newest] = row.Commits ?? [];
   if (!newest) return source;

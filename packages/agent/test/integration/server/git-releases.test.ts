@@ -89,7 +89,10 @@ test('a failed commit waits for values or a person, and an outage does not fail 
   head.outcome = { State: 'queued', Reason: 'the node is down' };
   await cluster.call(Project_Env, { AuthToken: named.AuthToken, JobID: 'shop', Items: { KEY: 'value' } });
   assert.deepEqual(await settle(), ['a queued', 'a failed']);
-  assert.deepEqual([requests[1]?.values, requests[1]?.compose.BuildNode], [{ KEY: 'value' }, requests[0]?.compose.BuildNode]);
+  assert.deepEqual(
+    [requests[1]?.values, requests[1]?.compose.BuildNode],
+    [{ KEY: 'value' }, requests[0]?.compose.BuildNode],
+  );
   head.outcome = 'submit';
   await settle();
   assert.deepEqual(await settle(), ['a released', 'a failed']);

@@ -29,6 +29,7 @@ function read(t: TestContext, files: Record<string, string>, compose: Partial<Gi
     losses: [],
     accepted: [],
     newEnvFiles: [],
+    isFirst: true,
   };
   return readCheckout(root, request, {});
 }
@@ -79,6 +80,14 @@ test('a mount that stays on its node fails a commit that has files for it', asyn
   };
   assert.match(await convert({ 'html/': '', 'html/index.html': 'new' }), /would not get this commit's files/);
   assert.doesNotMatch(await convert({ 'html/': '', 'html/.gitkeep': '' }), /would not get/);
+});
+
+test('a commit is built although its project has run the "image" so far', async (t) => {
+  const source = await read(t, { 'compose.yaml': service('build: .'), Dockerfile: 'FROM scratch' });
+  const pushed = { images: new Map(), files: new Map() };
+  const { builds, hcl } = convertCompose({ ...source, pushed, prefersBuild: false });
+  assert.deepEqual([...builds.keys()], ['web']);
+  assert.doesNotMatch(hcl, /compose_build/, 'other meta would restart every service');
 });
 
 test('a file that Git lacks is never asked for in Git', async (t) => {

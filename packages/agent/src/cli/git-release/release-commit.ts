@@ -126,7 +126,7 @@ function concealedValues({ cluster, variables }: ComposeProject): string[] {
 }
 
 const upRequestOf = (
-  { compose, commit }: GitReleaseRequest,
+  { compose, commit, isFirst }: GitReleaseRequest,
   { paths, files }: ComposeProject,
   root: string,
 ): UpRequest => ({
@@ -141,12 +141,12 @@ const upRequestOf = (
   volumes: '',
   ingress: undefined,
   swarm: undefined,
-  // A migrated project would keep running the `image` of a service that has `build` too.
-  build: compose.BuildNode === '' ? undefined : true,
+  build: undefined,
   migrate: false,
   pull: false,
   sharesData: false,
   allowEgress: false,
+  isFirstFromGit: isFirst,
 });
 
 function sessionOf(request: GitReleaseRequest, around: Surroundings, log: ReleaseLog): UpSession {

@@ -113,7 +113,7 @@ const hasFiles = (found: LocalFile | undefined): boolean =>
 
 /** Records which source a path of the node stands for, and warns if a mount is not where its file suggests. */
 export function recordSource(
-  { source, target, holds }: ComposeMount,
+  { source, target, holds, readOnly }: ComposeMount,
   place: BindSource,
   context: ServiceContext,
 ): void {
@@ -129,11 +129,13 @@ export function recordSource(
   if (place.kind !== 'path' || source.startsWith('/')) return;
 
   const { path } = place;
-  if (context.checkout === everyCheckout && hasFiles(context.localFile(source)))
+  if (context.checkout === everyCheckout && holds !== 'data' && hasFiles(context.localFile(source))) {
+    const ifFiles = readOnly ? `. To use the repository's files instead, give ${source} another name` : '';
     remark(
-      `${source} is ${path} on its node, which would not get this commit's files. To keep that, mount it by its absolute path. To use the repository's files, give ${source} another name`,
+      `${source} is ${path} on its node, which would not get this commit's files. To keep that directory, mount it by its absolute path${ifFiles}`,
       'error',
     );
+  }
   pathSources.set(path, [...new Set(pathSources.get(path)).add(normalized(source))]);
   const recorded = earlierPathSources?.[path];
   const isGuessed = recorded ? !recorded.includes(normalized(source)) : isDataOnThisNode(context);

@@ -2,6 +2,7 @@
 // Reads the `build` section of a Compose service. Pure.
 
 import { shellQuote } from '#base';
+import { everyCheckout } from '#model';
 import type { ComposeFileAccess } from '../read/file-access.ts';
 import { keyValuePairs, mappingOf, scalarString, type YamlMapping } from '../read/values.ts';
 import type { ComposeBuild } from './service-context.ts';
@@ -14,15 +15,20 @@ const isRemote = (context: string): boolean => /^([a-z]+:\/\/|git@)/.test(contex
 /**
  * Whether a service's image is built. One that also names an `image` is built only if `prefersBuild` is set, its source
  * is here, and its `pull_policy` does not ask for the registry. `isRunning` means that it runs that `image` so far.
+ * A Git source always prefers the build, since its commits would otherwise have no effect.
  */
 export function isBuilt(
   { build, image, pull_policy: policy }: YamlMapping,
-  { prefersBuild, files }: { readonly prefersBuild?: boolean; readonly files: ComposeFileAccess },
+  {
+    prefersBuild,
+    files,
+    checkout,
+  }: { readonly prefersBuild?: boolean; readonly files: ComposeFileAccess; readonly checkout?: string },
   isRunning: boolean,
 ): boolean {
   if (build === undefined || build === null) return false;
   if (scalarString(image) === undefined) return true;
-  if (!prefersBuild || policy === 'always') return false;
+  if (!(prefersBuild || checkout === everyCheckout) || policy === 'always') return false;
   const context = contextOf(build);
   const dockerfile = scalarString(mappingOf(build)['dockerfile']) ?? 'Dockerfile';
   return (

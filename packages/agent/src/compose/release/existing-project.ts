@@ -38,6 +38,8 @@ export interface UpRequest {
   readonly files?: ProjectFiles | undefined;
   readonly sharesData: boolean;
   readonly allowEgress: boolean;
+  /** Whether a Git source takes the project over with this release. */
+  readonly isFirstFromGit?: boolean;
   /** Whether the user has chosen the project's name. */
   readonly isNamed: boolean;
   /** Set for a release of only some services. */

@@ -132,4 +132,10 @@ test('a Git source releases the running services of other profiles, but no stopp
     profileSelection({ ...source(services), checkout }, { profiles: [] }, { ...job, TaskGroups })?.services;
   assert.deepEqual(selected('a laptop'), ['web']);
   assert.deepEqual(selected(everyCheckout), ['web', 'worker']);
+  const all = { ...source(services), checkout: everyCheckout };
+  assert.equal(
+    profileSelection(all, { profiles: [] }, job),
+    undefined,
+    'a running service brings its migration',
+  );
 });

@@ -58,9 +58,9 @@ export function buildJob({ id, namespace, node, inputs, emptiesCache }: BuildJob
 
 /** What buildah prints for a mistake in the project or a registry's error, which an empty cache would not fix. */
 const ownMistake =
-  /": exit status \d|checking on sources under|Unknown instruction|no FROM statement|The target .* was not found|reading manifest/i;
-/** The last line of buildah's output if a registry is unreachable or limits its requests. */
-const registryOutage = /pinging container registry|toomanyrequests/;
+  /": exit status \d|checking on sources under|Unknown instruction|no FROM statement|The target .* was not found|pinging container registry|reading manifest/i;
+/** The last line of buildah's output if a registry limits its requests, or is unreachable despite a valid name and certificate. */
+const registryOutage = /pinging container registry(?!.*(no such host|x509))|toomanyrequests/;
 /** If a layer does not fit, buildah reports only its closed pipe. */
 const fullDisk = /no space left on device|enough free space|ENOSPC|to file: io: read\/write on closed pipe/i;
 

@@ -6,12 +6,20 @@ import { AppError } from '#base';
 import { everyCheckout, findServiceGroup, isStoppedGroup, runsOnce, serviceNames } from '#model';
 import { type ComposeProject, resolveCompose } from '../convert/convert.ts';
 import type { ServiceSelection, UpRequest } from './existing-project.ts';
+import { selectServices } from './selection.ts';
 
 const runningServices = (job: Job): string[] =>
   serviceNames(job).filter((name) => {
     const group = findServiceGroup(job, name);
     return !job.Stop && group !== undefined && !isStoppedGroup(group) && !runsOnce(group);
   });
+
+/** Returns those of the services that the files still have, with all that they depend on, such as a migration. */
+function withDependencies(source: ComposeProject, names: readonly string[]): readonly string[] {
+  const { allServices } = resolveCompose(source).file;
+  const declared = names.filter((name) => Object.hasOwn(allServices, name));
+  return selectServices(source, declared, { withDependencies: true });
+}
 
 /**
  * Selects the services of the chosen profiles, and those without one. A Git source also selects those that keep running,
@@ -23,7 +31,7 @@ export function profileSelection(
   job: Job | undefined,
 ): ServiceSelection | undefined {
   if (!job) return undefined;
-  const named = source.checkout === everyCheckout ? runningServices(job) : [];
+  const named = source.checkout === everyCheckout ? withDependencies(source, runningServices(job)) : [];
   const { services, leftOut } = resolveCompose({ ...source, profiles, named }).file;
   const hasOthers = serviceNames(job).some((name) => leftOut.includes(name));
   if (!hasOthers) return undefined;

@@ -26,7 +26,7 @@ import { convertRelease, planRelease, type ReleasePlan } from './plan.ts';
 import { checkImagePlatforms, type PushSession, pushProject } from './push.ts';
 import { narrowedPlan, releasedPart } from './selection.ts';
 import type { ComposeSession } from './session.ts';
-import { ignoredFilesLost } from './upload-origins.ts';
+import { replacedCopies } from './uploads.ts';
 import { writtenDataLeftBehind } from './volumes.ts';
 import { checkWritableLayers } from './writable-layer.ts';
 
@@ -100,7 +100,7 @@ async function reviewChange(session: UpSession, inspection: Inspection, { job, s
   const renamed = previous ? [] : await renamedProjectNotes(session, job.ID, volumes);
   await session.confirm([
     ...otherFiles(record?.Files ?? undefined, request.files, inspection.source.checkout === everyCheckout),
-    ...(await ignoredFilesLost(stack.uploads)),
+    ...(request.isFirstFromGit ? await replacedCopies(stack.uploads) : []),
     ...removedServices(previous, job),
     ...(await writtenDataLeftBehind(session, inspection, job)),
     ...renamed.map((text): ReleaseLoss => ({ text, flag: '-yes' })),

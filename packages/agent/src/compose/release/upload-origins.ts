@@ -7,15 +7,11 @@ import { everyCheckout, originTag, type SeedOrigins, seedOriginsPath, shortDiges
 import type { Upload } from '../convert/service-context.ts';
 import { isDatabaseDirectory } from '../read/database-directory.ts';
 import { isPlaceholder } from '../read/project.ts';
-import type { ReleaseLoss } from './losses.ts';
 import type { ComposeSession } from './session.ts';
-import { type ListedUpload, listUpload } from './uploads.ts';
+import type { ListedUpload } from './uploads.ts';
 
 /** Python and macOS leave these in any directory, and make them again. */
 const generatedFile = /\/(__pycache__\/|\.DS_Store$)/;
-
-/** Marks an upload that has files which Git ignores. */
-const ignoredTag = '-ignored.';
 
 /** Returns the first uploaded file of a directory that Git ignores, and a part of a tag that changes with any of them. */
 export async function ignoredPart(
@@ -32,40 +28,7 @@ export async function ignoredPart(
     .filter(({ kind, source }) => kind !== 'directory' && !pushed?.emptied?.includes(source))
     .filter(({ path }) => !isKnown(path.normalize()) && !isPlaceholder(path) && !generatedFile.test(path))
     .map((entry) => ({ ...entry, uid: 0, gid: 0, mode: 0 }));
-  return files[0] && { example: files[0].source, tag: `${ignoredTag}${shortDigest(await filesId(files))}` };
-}
-
-/** Returns the part of a tag that says that a service's copies have files which Git ignores, or ''. */
-async function tagOfCopies(
-  { entries }: ListedUpload,
-  upload: Upload,
-  env: ComposeSession['env'],
-): Promise<string> {
-  for (const pushed of upload.paths) {
-    const own = entries.filter(({ path }) => `${path}/`.startsWith(`${pushed.target}/`));
-    if (own[0]?.kind !== 'directory') continue;
-    const part = await ignoredPart(
-      own,
-      { ...upload, paths: [pushed] },
-      await unignoredFiles(pushed.source, env),
-    );
-    if (part) return part.tag;
-  }
-  return '';
-}
-
-/** Returns the services whose copies have files that Git ignores, if a Git source would replace those copies. */
-export async function ignoredFilesLost(
-  uploads: ReadonlyMap<string, readonly Upload[]>,
-): Promise<ReleaseLoss[]> {
-  const losses: ReleaseLoss[] = [];
-  for (const [service, own] of uploads) {
-    const copies = own.find(({ isSeed, earlier }) => !isSeed && earlier?.includes(ignoredTag));
-    if (copies?.checkout !== everyCheckout || (await listUpload(copies)).kept) continue;
-    const text = `${service}: would lose the files in its read-only mounts that Git ignores. To keep them, commit them, or build them into its image`;
-    losses.push({ text, flag: '-yes' });
-  }
-  return losses;
+  return files[0] && { example: files[0].source, tag: `-ignored.${shortDigest(await filesId(files))}` };
 }
 
 /** Adds the `SeedOrigins` to the upload of a directory. Its tag says which checkouts have all files, or which are ignored. */
@@ -77,8 +40,7 @@ export async function withOrigins(
   const { isSeed, isOwnerOnly, holds, checkout } = upload;
   const [pushed] = upload.paths;
   const [top, ...below] = listed.entries;
-  if (!isSeed) return { ...listed, suffix: (await tagOfCopies(listed, upload, env)) + listed.suffix };
-  if (isOwnerOnly || holds === 'data' || !pushed || top?.kind !== 'directory') return listed;
+  if (!isSeed || isOwnerOnly || holds === 'data' || !pushed || top?.kind !== 'directory') return listed;
   if (!checkout || isDatabaseDirectory(pushed.source)) return listed;
 
   const entries = below.map(({ path, kind }) => ({ path: posix.relative(top.path, path), kind }));

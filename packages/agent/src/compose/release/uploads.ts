@@ -6,6 +6,7 @@ import { filesId, listFiles, type PackedEntry, type PushResult } from '#images';
 import { everyCheckout, mountModeKey, parsePushedReference, pushedReference, shortDigest } from '#model';
 import type { Upload } from '../convert/service-context.ts';
 import { isDatabaseDirectory } from '../read/database-directory.ts';
+import type { ReleaseLoss } from './losses.ts';
 
 /**
  * Gives an entry its owner and mode. Outside Linux, Docker lets every container use it, so the service's user gets it.
@@ -92,6 +93,21 @@ export async function listUpload(
       { cause },
     );
   }
+}
+
+/** Returns the services whose copied directories change. A person's checkout may have had files that Git lacks. */
+export async function replacedCopies(
+  uploads: ReadonlyMap<string, readonly Upload[]>,
+): Promise<ReleaseLoss[]> {
+  const losses: ReleaseLoss[] = [];
+  for (const [service, own] of uploads) {
+    const copies = own.find(({ isSeed, earlier }) => !isSeed && earlier);
+    const listed = copies && (await listUpload(copies));
+    if (!listed || listed.kept || !listed.entries.some(({ kind }) => kind === 'directory')) continue;
+    const text = `${service}: its read-only mounts differ from those of the last "compose up", and lose any file that Git lacks`;
+    losses.push({ text, flag: '-yes' });
+  }
+  return losses;
 }
 
 /** Returns how a job refers to files that were pushed under a name. */

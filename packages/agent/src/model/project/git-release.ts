@@ -21,6 +21,8 @@ export interface GitReleaseRequest {
   /** The losses that the leader knows of, and all that someone has accepted. */
   readonly losses: readonly string[];
   readonly accepted: readonly string[];
+  /** Whether the source has not submitted a release yet. */
+  readonly isFirst: boolean;
   /** Those of its env files that no release of the source has read yet. */
   readonly newEnvFiles: readonly string[];
 }

@@ -221,6 +221,7 @@ export class GitReleases {
       compose: source.Compose ?? make(GitCompose, {}),
       values: Values ?? {},
       losses: source.Override ? [source.Override] : [],
+      isFirst: source.KnownEnvFiles === undefined,
       newEnvFiles: (source.Compose?.EnvFiles ?? []).filter((name) => !source.KnownEnvFiles?.includes(name)),
       accepted: source.Commits?.[0]?.Accepted ?? [],
     };

@@ -123,13 +123,14 @@ export async function editNames(
       stamp: stamp(),
     });
     touchProjectVariable(tx, name);
-    // Such a name may be that of a build argument, or of a variable that the last release left out for lack of a value.
+    // A new name may be a build argument, or a variable that the last release left out for lack of a value.
     const used = new Set(nameUses(items).map((use) => use.name));
-    const isUnapplied = [...changes].some(
-      ([each, value]) => value !== (stored.get(each) ?? null) && (!used.has(each) || fixed.includes(each)),
-    );
+    const isNew = ([each, value]: readonly [string, string]): boolean =>
+      !used.has(each) && value !== stored.get(each);
+    const mayNeedRelease = [...given].some(isNew) || fixed.some((each) => changes.get(each) === null);
     retryWithNewValues(tx, name, {
-      needsRelease: NeedsRelease || isUnapplied,
+      needsRelease: NeedsRelease,
+      mayNeedRelease,
       nowIso: context.clock.nowIso(),
     });
 

@@ -4,7 +4,7 @@
 import type { Project_Env } from '@serai/api';
 import { AppError } from '#base';
 import { environmentSizeError } from '#model';
-import { findProject, gitSourceOfProject, type Tx, withGitRetry } from '#state';
+import { findProject, gitOverride, gitSourceOfProject, type Tx, withGitRetry } from '#state';
 import type { Args } from '../core/endpoint.ts';
 import { openGitSecrets, sealGitSecrets } from '../keyring/git-secrets.ts';
 import type { ProjectContext, ProjectName } from './context.ts';
@@ -36,13 +36,22 @@ export function storeFirstValues(
   return true;
 }
 
-/** Has a project's Git source try its newest commit with the new values, unless it runs and they reach it without a release. */
+/**
+ * Has a project's Git source try its newest commit with the new values, unless it runs and they reach it without a
+ * release. A release that only may be needed does not disturb a source that someone has overridden.
+ */
 export function retryWithNewValues(
   tx: Tx,
   { Namespace, ID }: ProjectName,
-  { needsRelease, nowIso }: { readonly needsRelease: boolean; readonly nowIso: string },
+  {
+    needsRelease,
+    mayNeedRelease,
+    nowIso,
+  }: Readonly<Record<'needsRelease' | 'mayNeedRelease', boolean>> & { readonly nowIso: string },
 ): void {
   const source = gitSourceOfProject(tx, Namespace, ID);
-  if (source && (needsRelease || source.Commits?.[0]?.State !== 'released'))
+  if (!source) return;
+  const isReleased = source.Commits?.[0]?.State === 'released';
+  if (!isReleased || needsRelease || (mayNeedRelease && !gitOverride(tx, source)))
     tx.put('gitSources', withGitRetry(source, nowIso));
 }

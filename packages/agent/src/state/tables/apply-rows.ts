@@ -11,7 +11,7 @@ export interface GitSourceRow extends GitSource {
   readonly KnownRelease?: number;
   /** What others had done to its project when its last build began, and its release would undo, or ''. */
   readonly Override?: string;
-  /** The env files that its last release has read. */
+  /** The env files that its last release has read. Absent until it has submitted one. */
   readonly KnownEnvFiles?: readonly string[];
 }
 

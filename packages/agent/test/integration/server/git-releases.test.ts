@@ -117,6 +117,8 @@ test('a rollback stays until someone accepts exactly the commit that replaces it
   await settle();
   const { Source } = await cluster.call(GitSource_Sync, { ...named, Retry: true });
   assert.match(Source.Held?.[0] ?? '', /release 3, a rollback/);
+  await cluster.call(Project_Env, { AuthToken: named.AuthToken, JobID: 'shop', Items: { UNUSED: 'x' } });
+  assert.equal((await settle())[0], 'b released');
   assert.equal((await push('c'))[0], 'c blocked');
   await assert.rejects(cluster.call(GitSource_Sync, { ...named, Accept: 'bbbbbbb' }), /not the newest/);
   await cluster.call(GitSource_Sync, { ...named, Accept: 'ccccccc' });
@@ -170,6 +172,17 @@ test('an outage stays a problem while its commit is tried again', async (t) => {
   await settle();
   assert.deepEqual(await settle(), ['a building']);
   assert.match((await cluster.call(GitSource_Get, named)).Source?.Error ?? '', /the node is down/);
+});
+
+test("only a source's first release takes the project over", async (t) => {
+  const { requests, push } = await start(t);
+  await push('a', { State: 'failed', Reason: 'broken' });
+  await push('b');
+  await push('c');
+  assert.deepEqual(
+    requests.map(({ isFirst }) => isFirst),
+    [true, true, false],
+  );
 });
 
 test('a value that no running service takes has the commit released again', async (t) => {

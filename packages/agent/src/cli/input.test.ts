@@ -20,9 +20,11 @@ test('a file is read as UTF-8', async (t) => {
   assert.equal(await readInput(file(t, '')), '');
 });
 
-test('invalid UTF-8 is rejected with its line number', async (t) => {
+test('invalid UTF-8 is rejected with the name of the file and the line', async (t) => {
   const path = file(t, Buffer.concat([Buffer.from('ä\nb\n'), Buffer.from([0xff, 0x0a]), Buffer.from('c')]));
-  await assert.rejects(readInput(path), /^Error: it is not valid UTF-8: line 3 contains the byte 0xFF/);
+  await assert.rejects(readInput(path), {
+    message: new RegExp(`^${path} is not valid UTF-8: line 3 `),
+  });
 });
 
 test('a file over the size limit is not read to the end', async (t) => {

@@ -10,7 +10,7 @@ const maxInputBytes = 64 * 1024 * 1024;
 
 /** Reads a file, or standard input for `-`, as UTF-8. */
 export async function readInput(path: string, maxBytes?: number): Promise<string> {
-  return decodeTextFile(await readBytes(path, maxBytes));
+  return decodeTextFile(await readBytes(path, maxBytes), path === '-' ? 'standard input' : path);
 }
 
 /** Reads a file, or standard input for `-`, as bytes. Throws if it exceeds `maxBytes`. */

@@ -6,13 +6,13 @@ import { AppError } from '#base';
 import { Diagnostics, formatDiagnostic, formatHeadline } from './diagnostic.ts';
 import { Source } from './source.ts';
 
-test('positions are counted in bytes, lines and characters', () => {
+test('positions are counted in lines and characters', () => {
   const source = new Source('f', 'aé\n😀b\r\nc');
-  assert.deepEqual(source.position(0), { byte: 0, line: 1, column: 1 });
-  assert.deepEqual(source.position(2), { byte: 3, line: 1, column: 3 });
-  assert.deepEqual(source.position(3), { byte: 4, line: 2, column: 1 });
-  assert.deepEqual(source.position(5), { byte: 8, line: 2, column: 2 });
-  assert.deepEqual(source.position(8), { byte: 11, line: 3, column: 1 });
+  assert.deepEqual(source.position(0), { line: 1, column: 1 });
+  assert.deepEqual(source.position(2), { line: 1, column: 3 });
+  assert.deepEqual(source.position(3), { line: 2, column: 1 });
+  assert.deepEqual(source.position(5), { line: 2, column: 2 });
+  assert.deepEqual(source.position(8), { line: 3, column: 1 });
   assert.equal(source.line(1), 'aé');
   assert.equal(source.line(2), '😀b');
   assert.equal(source.line(9), '');
@@ -23,7 +23,7 @@ test('ranges print as file, line and columns', () => {
   assert.equal(String(source.range(1, 3)), 'f:1,2-4');
   assert.equal(String(source.range(1, 6)), 'f:1,2-2,3');
   assert.equal(source.range(1, 2).to(source.range(5, 6)).text, 'bc\nde');
-  assert.deepEqual(source.range(4, 7).endPosition, { byte: 7, line: 2, column: 4 });
+  assert.deepEqual(source.range(4, 7).endPosition, { line: 2, column: 4 });
 });
 
 test('a hidden range is redacted, and the rest of its line is shown', () => {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // A file in either syntax, told apart by its first character.
 
-import { AppError, decodeTextFile } from '#base';
+import { AppError, decodeTextFile, stripBom } from '#base';
 import { NativeBody } from './body/native-body.ts';
 import type { RawBody } from './body/raw-body.ts';
 import { type Diagnostics, HclError } from './diagnostic.ts';
@@ -96,7 +96,7 @@ export function readSource(input: HclInput, limits: HclLimits, diagnostics: Diag
     });
     return empty;
   }
-  const text = typeof input.text === 'string' ? input.text : decodeText(input.text);
+  const text = typeof input.text === 'string' ? stripBom(input.text) : decodeText(input.text);
   if (text instanceof Error || !text.isWellFormed()) {
     const reason = text instanceof Error ? `: ${text.message}` : '';
     diagnostics.error(
@@ -106,17 +106,12 @@ export function readSource(input: HclInput, limits: HclLimits, diagnostics: Diag
     );
     return empty;
   }
-  // A byte order mark is not part of the text.
-  return text.startsWith('\u{feff}')
-    ? new Source(input.name, text.slice(1), 3)
-    : new Source(input.name, text);
+  return new Source(input.name, text);
 }
 
 function decodeText(bytes: Uint8Array): string | Error {
   try {
-    // Keep the byte order mark for now, because positions count the file's bytes.
-    const marked = bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf;
-    return `${marked ? '\u{feff}' : ''}${decodeTextFile(bytes)}`;
+    return decodeTextFile(bytes);
   } catch (error) {
     return AppError.from(error);
   }

@@ -3,8 +3,6 @@
 
 /** A line and column position in an HCL source file. */
 export interface Position {
-  /** Offset in the UTF-8 bytes of the file, from 0. */
-  readonly byte: number;
   /** From 1. */
   readonly line: number;
   /** In characters (code points), from 1. */
@@ -16,14 +14,11 @@ export class Source {
   readonly name: string;
   readonly text: string;
   #lineStarts: number[] | undefined;
-  readonly #byteShift: number;
   readonly #hidden: { start: number; end: number }[] = [];
 
-  /** `byteShift` is the number of bytes before the text in the file (a byte order mark). */
-  constructor(name: string, text: string, byteShift = 0) {
+  constructor(name: string, text: string) {
     this.name = name;
     this.text = text;
-    this.#byteShift = byteShift;
   }
 
   position(offset: number): Position {
@@ -37,8 +32,7 @@ export class Source {
     }
     const lineStart = starts[low] ?? 0;
     const column = countCodePoints(this.text, lineStart, offset) + 1;
-    const byte = this.#byteShift + Buffer.byteLength(this.text.slice(0, offset), 'utf8');
-    return { byte, line: low + 1, column };
+    return { line: low + 1, column };
   }
 
   /** Text of a line (from 1) without its end. */

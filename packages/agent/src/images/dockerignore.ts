@@ -3,7 +3,7 @@
 
 import { posix } from 'node:path';
 import { RE2JS } from 're2js';
-import { AppError } from '#base';
+import { AppError, stripBom } from '#base';
 
 const wildcards: Readonly<Record<string, string>> = {
   '**/': '(.*/)?',
@@ -36,7 +36,7 @@ export class DockerIgnore {
 
   /** @throws AppError `invalid` */
   constructor(content: string) {
-    const lines = content.replace(/^\uFEFF/, '').split('\n');
+    const lines = stripBom(content).split('\n');
     this.#rules = lines
       .filter((line) => !line.startsWith('#') && line.trim() !== '')
       .map((line) => {

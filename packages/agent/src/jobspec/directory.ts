@@ -159,7 +159,8 @@ function parseFile(
   { random, filesAt, env = {} }: DirectoryAccess,
 ): ApplyObject[] {
   const files = filesAt(join(root, dirname(path)));
-  const read = (name: string): string => decodeTextFile(files.read(`./${basename(name)}`, maxFileBytes));
+  const read = (name: string): string =>
+    decodeTextFile(files.read(`./${basename(name)}`, maxFileBytes), name);
   const source = read(path);
   const object = (Kind: string, Spec: unknown): ApplyObject => ({ Kind, Path: path, Spec, Submission: null });
   if (jobName.test(path)) {

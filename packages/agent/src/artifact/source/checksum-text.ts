@@ -55,7 +55,6 @@ function knownHash(hex: string, type: string | undefined): KnownHash | undefined
  */
 export function findChecksum(list: string, fileName: string): KnownHash | undefined {
   const lines = list
-    .replace(/^\uFEFF/, '')
     .split(/\r?\n/)
     .map((line) => line.trim())
     .filter((line) => line !== '' && !line.startsWith('#'));

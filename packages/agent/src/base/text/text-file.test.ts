@@ -3,32 +3,24 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decodeTextFile, stripEnvCarriageReturns } from './text-file.ts';
 
-const utf16be = (text: string): Buffer => Buffer.from(text, 'utf16le').swap16();
-
-test('a file decodes to the same text however it was saved', () => {
-  const text = 'name = "Jörg"\n';
-  for (const bytes of [
-    Buffer.from(text),
-    Buffer.from(`\u{feff}${text}`),
-    Buffer.from(`\u{feff}${text}`, 'utf16le'),
-    Buffer.from(text, 'utf16le'),
-    utf16be(`\u{feff}${text}`),
-    utf16be(text),
-  ])
-    assert.equal(decodeTextFile(bytes), text);
-  for (const short of ['', 'a', 'ab', 'abc']) assert.equal(decodeTextFile(Buffer.from(short)), short);
+test('a UTF-8 file loses its byte order mark, and nothing else', () => {
+  for (const text of ['', 'a', 'name = "Jörg"\n', 'a\r\nb\r\n', 'a\rb']) {
+    assert.equal(decodeTextFile(Buffer.from(text)), text);
+    assert.equal(decodeTextFile(Buffer.from(`\u{feff}${text}`)), text);
+  }
 });
 
-test('other encodings are reported with the line, the character and the fix', () => {
-  assert.throws(() => decodeTextFile(Buffer.from('a\nbé "Jörg"\n', 'latin1')), {
+test('other encodings are reported with the file, the line, the cause and the fix', () => {
+  assert.throws(() => decodeTextFile(Buffer.from('a\nbé "Jörg"\n', 'latin1'), 'web.hcl'), {
+    code: 'invalid',
     message:
-      'it is not valid UTF-8: line 2 contains the byte 0xE9 ("é" in Latin-1 and Windows-1252); save the file as UTF-8',
+      'web.hcl is not valid UTF-8: line 2 has another encoding, such as UTF-16 or Windows-1252; save the file as UTF-8',
   });
-  assert.throws(
-    () => decodeTextFile(Buffer.concat([Buffer.from('grün '), Buffer.from([0xff])])),
-    /line 1 contains the byte 0xFF/,
-  );
-  assert.throws(() => decodeTextFile(Buffer.from([0xff, 0xfe, 0x00, 0xd8])), /UTF-16 text, but is damaged/);
+  const afterValidLines = Buffer.concat([Buffer.from('grün\n\u{fffd}\n'), Buffer.from([0xff])]);
+  assert.throws(() => decodeTextFile(afterValidLines), /it is not valid UTF-8: line 3 /);
+  const utf16 = Buffer.from('\u{feff}a = 1\n', 'utf16le');
+  assert.throws(() => decodeTextFile(utf16), /line 1 .* UTF-16/);
+  assert.throws(() => decodeTextFile(utf16.swap16()), /line 1 .* UTF-16/);
 });
 
 test('trailing carriage returns are stripped from Nomad and Serai environment variables', () => {

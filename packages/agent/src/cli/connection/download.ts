@@ -3,7 +3,7 @@
 
 import { createHash } from 'node:crypto';
 import { fileURLToPath } from 'node:url';
-import { openHttp, readBody } from '#base';
+import { decodeTextFile, openHttp, readBody } from '#base';
 
 /** Maximum number of redirects followed when the CLI downloads a file. More fail the download. */
 export const maxRedirects = 5;
@@ -44,13 +44,12 @@ export async function downloadText(source: string, options: DownloadOptions): Pr
   try {
     const bytes = await get(url, { ...options, signal }, 0);
     verify(bytes, checksum);
-    return { text: new TextDecoder('utf-8', { fatal: true }).decode(bytes), name };
+    return { text: decodeTextFile(bytes), name };
   } catch (error) {
     if (timeout.aborted)
       throw new Error(`no complete response within ${(options.timeoutMs ?? downloadTimeoutMs) / 1000} s`, {
         cause: error,
       });
-    if (error instanceof TypeError) throw new Error('it is not valid UTF-8', { cause: error });
     throw error;
   }
 }

@@ -73,7 +73,7 @@ export function parseEnvFile(
     values[key] = value;
     if (!Object.hasOwn(known, key)) visible[key] = value;
   };
-  const lines = text.replace(/^\uFEFF/, '').split(/\r?\n/);
+  const lines = text.split(/\r?\n/);
   let count = 0;
   for (let at = 0; at < lines.length; at++) {
     const line = lines[at] ?? '';

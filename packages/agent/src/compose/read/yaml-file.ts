@@ -12,7 +12,7 @@ import {
   YAMLMap,
   type YAMLSeq,
 } from 'yaml';
-import { AppError } from '#base';
+import { AppError, stripBom } from '#base';
 import { composeOverrideKey } from './merge.ts';
 import { isYamlMapping, type YamlMapping } from './values.ts';
 import { parseBoundedYaml } from './yaml-parser.ts';
@@ -45,7 +45,7 @@ export function parseUnsharedYaml(
   filename: string,
   maxAliasCount = maxComposeAliases,
 ): YamlMapping {
-  const source = text.replace(/^\uFEFF/, '');
+  const source = stripBom(text);
   const document = parseBoundedYaml(
     source,
     (place, message) => new AppError('invalid', `${filename}:${place}: ${message}${pasteHint(source)}`),

@@ -48,9 +48,10 @@ export class KeyringFile implements KeyringStore {
 }
 
 function parseKeyring(bytes: Uint8Array, path: string): Keyring {
+  const text = decodeTextFile(bytes, `the gossip keyring "${path}"`);
   let keys: unknown;
   try {
-    keys = JSON.parse(decodeTextFile(bytes));
+    keys = JSON.parse(text);
   } catch {
     throw new AppError(
       'invalid',

@@ -512,7 +512,7 @@ test('file functions use the provided file access', () => {
   assert.throws(() => evaluateText('file("none")', { files }), /no file exists at none/);
   assert.throws(
     () => evaluateText('file("binary")', { files }),
-    /not valid UTF-8: .*0xFF.*use the filebase64 function/,
+    /contents of binary are not valid UTF-8: .*line 1.*use the filebase64 function/,
   );
 });
 

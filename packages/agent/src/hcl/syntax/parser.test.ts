@@ -185,12 +185,12 @@ test('an empty file is an empty body', () => {
   }
 });
 
-test('a byte order mark is excluded from the text but counted in byte offsets', () => {
+test('a byte order mark is excluded from the text and its columns', () => {
   const diagnostics = new Diagnostics();
   const file = parseHcl({ name: 'f', text: Buffer.from('\u{feff}a = 1\n') }, { diagnostics });
   assert.deepEqual(diagnostics.list, []);
   assert.equal(file.source.text, 'a = 1\n');
-  assert.deepEqual(file.source.position(0), { byte: 3, line: 1, column: 1 });
+  assert.deepEqual(file.source.position(0), { line: 1, column: 1 });
 });
 
 test('invalid UTF-8 is rejected', () => {

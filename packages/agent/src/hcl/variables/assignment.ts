@@ -79,7 +79,8 @@ class Collector {
   addFile(input: HclInput, strict: boolean): void {
     const diagnostics = this.#diagnostics;
     // Strings of JSON files are literal here, those of native files templates without variables.
-    const dialect = this.#isJson(input) ? 'hcl1' : 'hcl2';
+    const isJson = /^\s*[{[]/.test(Buffer.from(input.text).toString());
+    const dialect = isJson ? 'hcl1' : 'hcl2';
     const file = parseHcl(input, { diagnostics, dialect, limits: this.#scope.budget.limits });
     const constants = Scope.root({ diagnostics, limits: this.#scope.budget.limits });
     for (const attribute of new Body(file.body, constants).justAttributes().values()) {
@@ -112,11 +113,6 @@ class Collector {
     const detail = `A ${quoted} variable was passed in the command line but was not found in known variables. To declare variable ${quoted}, place a block variable ${quoted} {} in your job file.`;
     if (strict) this.#diagnostics.error(summary, detail);
     else this.#diagnostics.warning(summary, detail);
-  }
-
-  #isJson(input: HclInput): boolean {
-    const start = typeof input.text === 'string' ? input.text : Buffer.from(input.text).toString('latin1');
-    return /^(?:\u00ef\u00bb\u00bf|\u{feff})?\s*[{[]/u.test(start);
   }
 
   #undeclared(name: string, range: Parameters<Diagnostics['error']>[2], strict: boolean): void {

@@ -21,10 +21,9 @@ interface Line {
 /** Formats HCL source in the canonical layout. @throws AppError with file, line and column if it does not parse */
 export function formatHcl(source: string, filename = 'input'): string {
   const diagnostics = new Diagnostics();
-  parseHcl({ name: filename, text: source }, { diagnostics, syntax: 'native' });
+  const file = parseHcl({ name: filename, text: source }, { diagnostics, syntax: 'native' });
   diagnostics.throwIfErrors();
-  const text = source.startsWith('\u{feff}') ? source.slice(1) : source;
-  return formatTokens(tokenize(text));
+  return formatTokens(tokenize(file.source.text));
 }
 
 function formatTokens(tokens: readonly Token[]): string {

@@ -56,7 +56,7 @@ export function parseCniNetwork(text: string, file: string): CniNetwork {
 function parseObject(text: string, fail: (what: string) => never): Record<string, unknown> {
   let raw: unknown;
   try {
-    raw = JSON.parse(text.replace(/^\uFEFF/, ''));
+    raw = JSON.parse(text);
   } catch (error) {
     return fail(`it is not JSON: ${AppError.from(error).message}`);
   }

@@ -3,7 +3,7 @@
 
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { AppError } from '#base';
+import { AppError, decodeTextFile } from '#base';
 import { type CniNetwork, parseCniNetwork } from './network-config.ts';
 import { namesIn } from './plugin-directories.ts';
 
@@ -23,7 +23,7 @@ export async function readCniNetworks(directory: string): Promise<NetworkFiles> 
   for (const file of files) {
     const path = join(directory, file);
     try {
-      const network = parseCniNetwork(await readFile(path, 'utf8'), path);
+      const network = parseCniNetwork(decodeTextFile(await readFile(path), path), path);
       if (networks.has(network.name))
         problems.push(`${path}: an earlier file already defines the network "${network.name}"`);
       else networks.set(network.name, network);

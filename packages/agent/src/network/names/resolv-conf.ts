@@ -53,7 +53,7 @@ interface Settings {
 /** Parses resolv.conf. As in the C library, the last `search` or `domain` line wins. */
 function parse(text: string): Settings {
   const found = { servers: [] as string[], searches: [] as string[], options: [] as string[] };
-  for (const line of text.replace(/^\uFEFF/, '').split(/\r?\n/)) {
+  for (const line of text.split(/\r?\n/)) {
     const [key, ...values] = line
       .replace(/[#;].*/, '')
       .trim()

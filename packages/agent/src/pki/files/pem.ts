@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // The blocks of a PEM file (RFC 7468), with errors that say what is wrong with the file.
 
-import { AppError, decodeTextFile, stripBom } from '#base';
+import { AppError, stripBom } from '#base';
 
 /** One BEGIN/END block of a PEM file. */
 interface PemBlock {
@@ -18,17 +18,8 @@ interface PemBlock {
 /** Maximum size in bytes of a PEM file, enough for more than 500 certificates. Larger files are rejected. */
 export const maxPemBytes = 1_048_576;
 
-/**
- * Decodes the bytes of a PEM file in any supported encoding. Binary content is passed through, so that `pemBlocks`
- * reports it.
- */
-export function pemText(bytes: Uint8Array): string {
-  try {
-    return decodeTextFile(bytes);
-  } catch {
-    return Buffer.from(bytes).toString('latin1');
-  }
-}
+/** Decodes a PEM file. Invalid UTF-8 is no error here: blocks are ASCII, and the text around them is ignored. */
+export const pemText = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
 
 /**
  * Splits a PEM file into its blocks.
@@ -57,7 +48,10 @@ export function pemBlocks(text: string, file: string): PemBlock[] {
   }
   if (open) throw cutOff(file, open);
   if (blocks.length === 0) {
-    throw tlsFileError(file, 'holds no PEM block (text that starts with -----BEGIN …-----)');
+    throw tlsFileError(
+      file,
+      'holds no PEM block (text that starts with -----BEGIN …-----): convert DER to PEM, or save a UTF-16 file as UTF-8',
+    );
   }
   return blocks;
 }

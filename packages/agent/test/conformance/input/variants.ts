@@ -23,16 +23,15 @@ const mark = '\u{feff}';
 export const variants: readonly Variant[] = [
   { name: 'clean', save: utf8, expect: 'same' },
   { name: 'Windows line ends', save: (text) => utf8(text.replaceAll('\n', '\r\n')), expect: 'same' },
-  { name: 'line ends of old systems', save: (text) => utf8(text.replaceAll('\n', '\r')), expect: 'same' },
   { name: 'byte order mark', save: (text) => utf8(mark + text), expect: 'same' },
   {
     name: 'mark and Windows line ends',
     save: (text) => utf8(mark + text.replaceAll('\n', '\r\n')),
     expect: 'same',
   },
-  { name: 'UTF-16', save: (text) => utf16(mark + text), expect: 'same' },
-  { name: 'UTF-16, big end first', save: (text) => utf16(mark + text).swap16(), expect: 'same' },
-  { name: 'UTF-16 without a mark', save: utf16, expect: 'same' },
+  { name: 'UTF-16', save: (text) => utf16(mark + text), expect: /UTF-16.* as UTF-8/ },
+  { name: 'UTF-16, big end first', save: (text) => utf16(mark + text).swap16(), expect: /UTF-16.* as UTF-8/ },
+  { name: 'UTF-16 without a mark', syntax: ['hcl', 'json', 'pem'], save: utf16, expect: /UTF-16.* as UTF-8/ },
   { name: 'no line end at the end', save: (text) => utf8(text.trimEnd()), expect: 'same' },
   { name: 'empty lines around', save: (text) => utf8(`\n\n${text}\n\n`), expect: 'same' },
   { name: 'blanks at line ends', save: (text) => utf8(text.replaceAll('\n', '  \t\n')), expect: 'same' },
@@ -40,7 +39,7 @@ export const variants: readonly Variant[] = [
     name: 'Latin-1',
     syntax: ['hcl', 'json'],
     save: (text) => Buffer.from(text, 'latin1'),
-    expect: /0xE9 \("é" in Latin-1.*save the file as UTF-8/,
+    expect: /line \d has another encoding.*Windows-1252; save the file as UTF-8/,
   },
   {
     name: 'no-break space',

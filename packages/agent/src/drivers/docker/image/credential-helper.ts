@@ -2,7 +2,7 @@
 // Docker credential helpers, which read a registry address on standard input and return credentials as JSON.
 
 import { decode, type Schema, type Static, str, struct } from '@serai/api';
-import { AppError, mustRunProgram, type ProgramError } from '#base';
+import { AppError, mustRunProgram, type ProgramError, stripBom } from '#base';
 
 /** Timeout in milliseconds for a Docker credential helper. After it, the helper is killed. */
 const helperTimeoutMs = 30_000;
@@ -33,7 +33,7 @@ const HelperOutput = struct('HelperOutput', { Username: str, Secret: str });
 /** Parses JSON that holds a node's registry credentials. Its error quotes none of it, since task events show it. */
 export function parseCredentials<S extends Schema>(schema: S, text: string, what: string): Static<S> {
   try {
-    return decode(schema, JSON.parse(text.replace(/^\uFEFF/, '')));
+    return decode(schema, JSON.parse(stripBom(text)));
   } catch {
     throw new AppError('denied', `${what} is not valid JSON in Docker's format: check it on the node`);
   }

@@ -15,6 +15,7 @@ test('wide characters and emoji take two columns, and combining marks and color 
     ['e\u0301', 1],
     ['é', 1],
     ['👍', 2],
+    ['✅❌⭐', 6],
     ['👨‍👩‍👧', 2],
     ['❤️', 2],
     ['✓', 1],

@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 // Measures and truncates text by terminal columns.
 
+import { createRequire } from 'node:module';
+
 const colorSequence = /\u001b\[[\d;]*m/g;
 let segmenter: Intl.Segmenter | undefined;
+let widths: typeof import('get-east-asian-width') | undefined;
 
 /**
  * Splits text into graphemes. The segmenter is created lazily, because it costs a tenth of a short command's run
@@ -25,12 +28,12 @@ export function visibleLength(text: string): number {
   return columns;
 }
 
-const wide =
-  /[\u1100-\u115f\u2e80-\u303e\u3041-\u33ff\u3400-\u4dbf\u4e00-\u9fff\ua000-\ua4cf\ua960-\ua97f\uac00-\ud7a3\uf900-\ufaff\ufe30-\ufe6f\uff00-\uff60\uffe0-\uffe6\u{1f300}-\u{1f64f}\u{1f680}-\u{1f6ff}\u{1f900}-\u{1f9ff}\u{1fa70}-\u{1faff}\u{20000}-\u{3fffd}]/u;
-
 function segmentWidth(segment: string): number {
   if (/^[\p{Cc}\p{Mn}\p{Me}\p{Cf}]+$/u.test(segment)) return 0;
-  return wide.test(segment) || (/\ufe0f/.test(segment) && /\p{Emoji}/u.test(segment)) ? 2 : 1;
+  // U+FE0F turns a narrow symbol, such as a heart, into an emoji.
+  if (segment.includes('\ufe0f') && /\p{Emoji}/u.test(segment)) return 2;
+  widths ??= createRequire(import.meta.url)('get-east-asian-width') as typeof import('get-east-asian-width');
+  return widths.eastAsianWidth(segment.codePointAt(0) ?? 0);
 }
 
 /** Truncates text to a number of terminal columns, ending with an ellipsis. Colors are preserved and reset. */

@@ -3,6 +3,7 @@
 // that the caller has established, never from the request.
 
 import { createHash, type KeyObject, X509Certificate } from 'node:crypto';
+import { base32nopad } from '@scure/base';
 import { AppError, type Clock, dayMs, type Random } from '#base';
 import { type CertifiedIdentity, etcdPeerUri, identityUri } from '../names/identity-uri.ts';
 import { roleName } from '../names/role-name.ts';
@@ -188,20 +189,5 @@ export function rootPin(certificatePem: string): string {
   return base32(createHash('sha256').update(spki).digest());
 }
 
-const alphabet = 'abcdefghijklmnopqrstuvwxyz234567';
-
 /** RFC 4648 base32 in lower case without padding. */
-export function base32(bytes: Uint8Array): string {
-  let text = '';
-  let bits = 0;
-  let value = 0;
-  for (const byte of bytes) {
-    value = ((value << 8) | byte) & 0xfff;
-    bits += 8;
-    while (bits >= 5) {
-      bits -= 5;
-      text += alphabet[(value >> bits) & 31];
-    }
-  }
-  return bits > 0 ? text + alphabet[(value << (5 - bits)) & 31] : text;
-}
+export const base32 = (bytes: Uint8Array): string => base32nopad.encode(bytes).toLowerCase();

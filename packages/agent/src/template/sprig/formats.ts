@@ -2,6 +2,7 @@
 // sprig's JSON, paths, encodings and regular expressions.
 
 import { posix } from 'node:path';
+import { base32 } from '@scure/base';
 import { defineFunction, defineStringFunction, intArg, stringArg } from '../values/arguments.ts';
 import { fromBase64 } from '../values/base64.ts';
 import { bytesOfText, textOfBytes } from '../values/bytes.ts';
@@ -54,14 +55,7 @@ const paths: FunctionTable = {
 
 const base32Digits = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ234567';
 
-function toBase32(bytes: Uint8Array): string {
-  const bits = Array.from(bytes, (byte) => byte.toString(2).padStart(8, '0')).join('');
-  const digits = (bits.match(/.{1,5}/g) ?? []).map(
-    (five) => base32Digits[Number.parseInt(five.padEnd(5, '0'), 2)],
-  );
-  return digits.join('').padEnd(Math.ceil(digits.length / 8) * 8, '=');
-}
-
+/** Decodes base32. Like Go and unlike the library, it ignores leftover bits, which random TOTP secrets have. */
 function fromBase32(text: string): Uint8Array {
   const digits = text.replace(/(?<!=)=+$/, '');
   if (text.length % 8 !== 0 || !/^[A-Z2-7]*$/.test(digits)) throw new Error('the text is not valid base32');
@@ -72,7 +66,7 @@ function fromBase32(text: string): Uint8Array {
 const encodings: FunctionTable = {
   b64enc: defineStringFunction(1, (text = '') => bytesOfText(text).toString('base64')),
   b64dec: defineStringFunction(1, (text = '') => fromBase64(text, 'base64')),
-  b32enc: defineStringFunction(1, (text = '') => toBase32(bytesOfText(text))),
+  b32enc: defineStringFunction(1, (text = '') => base32.encode(bytesOfText(text))),
   b32dec: defineStringFunction(1, (text = '') => textOfBytes(fromBase32(text))),
 };
 

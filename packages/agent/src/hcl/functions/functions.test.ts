@@ -340,7 +340,7 @@ const tables: Readonly<Record<string, Examples>> = {
     ],
     ['csvdecode("a,b\\r\\n\\"x,y\\",\\"q\\"\\"r\\"\\r\\n")', [{ a: 'x,y', b: 'q"r' }]],
     ['csvdecode("a\\n\\"two\\nlines\\"")', [{ a: 'two\nlines' }]],
-    ['csvdecode("a,b\\n1")', /record 2 has 1 field/],
+    ['csvdecode("a,b\\n1")', /line 2: the number of fields differs from the header/],
     ['csvdecode("a,a\\n")', /duplicate column/],
     ['csvdecode("")', /missing header/],
     ['csvdecode("a\\n\\"x")', /never closed/],

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // csvdecode: a table with a header line as a list of objects.
 
+import { createRequire } from 'node:module';
+import type { CsvErrorCode } from 'csv-parse/sync';
 import type { Budget } from '../../budget.ts';
 import { makeObject, type Value } from '../../value/value.ts';
 import { FunctionError } from '../spec.ts';
@@ -13,56 +15,30 @@ export function decodeCsv(text: string, budget: Budget): Value {
   if (new Set(header).size !== header.length)
     throw new FunctionError('duplicate column name in the header line');
   budget.chargeElements(rows.length);
-  return rows.map((row, i) => {
-    if (row.length !== header.length) {
-      throw new FunctionError(
-        `record ${i + 2} has ${row.length} field(s), but the header has ${header.length}`,
-      );
-    }
-    return makeObject(header.map((name, column) => [name, row[column] ?? '']));
-  });
+  return rows.map((row) => makeObject(header.map((name, column) => [name, row[column] ?? ''])));
 }
 
+/** The library's own messages quote the text, which may be secret. */
+const problems: Partial<Record<CsvErrorCode, string>> = {
+  CSV_QUOTE_NOT_CLOSED: 'a quoted field is never closed',
+  CSV_INVALID_CLOSING_QUOTE: 'unexpected character after a quoted field',
+  INVALID_OPENING_QUOTE: 'bare " in a field that is not quoted',
+  CSV_RECORD_INCONSISTENT_FIELDS_LENGTH: 'the number of fields differs from the header',
+};
+
+/** Splits CSV into rows of equal length, without empty ones. Each field costs one step of the budget. */
 function readRows(text: string, budget: Budget): string[][] {
-  const rows: string[][] = [];
-  let at = 0;
-  while (at < text.length) {
-    const row: string[] = [];
-    for (;;) {
-      const field = readField(text, at);
-      row.push(field.value);
-      budget.charge(1);
-      at = field.end;
-      if (text[at] !== ',') break;
-      at++;
-    }
-    if (text[at] === '\r' && text[at + 1] === '\n') at++;
-    if (text[at] === '\n') at++;
-    else if (at < text.length)
-      throw new FunctionError(`unexpected character after a quoted field in record ${rows.length + 1}`);
-    // Skip empty lines.
-    if (row.length > 1 || row[0] !== '') rows.push(row);
-  }
-  return rows;
-}
-
-const bareField = /[^,\n\r"]*/y;
-
-function readField(text: string, start: number): { value: string; end: number } {
-  if (text[start] !== '"') {
-    bareField.lastIndex = start;
-    const value = bareField.exec(text)?.[0] ?? '';
-    if (text[start + value.length] === '"') throw new FunctionError('bare " in a field that is not quoted');
-    return { value, end: start + value.length };
-  }
-  let value = '';
-  let from = start + 1;
-  for (;;) {
-    const quote = text.indexOf('"', from);
-    if (quote < 0) throw new FunctionError('a quoted field is never closed');
-    value += text.slice(from, quote);
-    if (text[quote + 1] !== '"') return { value, end: quote + 1 };
-    value += '"';
-    from = quote + 2;
+  const { CsvError, parse } = createRequire(import.meta.url)(
+    'csv-parse/sync',
+  ) as typeof import('csv-parse/sync');
+  const keep = (row: string[]): string[] | null => {
+    budget.charge(row.length);
+    return row.length > 1 || row[0] !== '' ? row : null;
+  };
+  try {
+    return parse(text, { record_delimiter: ['\r\n', '\n'], skip_empty_lines: true, on_record: keep });
+  } catch (error) {
+    if (!(error instanceof CsvError)) throw error;
+    throw new FunctionError(`line ${error['lines']}: ${problems[error.code] ?? error.code}`);
   }
 }

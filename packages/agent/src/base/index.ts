@@ -14,6 +14,7 @@ export * from './async/serial-queue.ts';
 export * from './async/shared-slots.ts';
 export * from './async/sliced-work.ts';
 export * from './async/task-set.ts';
+export * from './bounded-cache.ts';
 export * from './companion-programs.ts';
 export * from './conditions.ts';
 export * from './errors.ts';

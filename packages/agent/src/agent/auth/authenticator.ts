@@ -4,14 +4,14 @@
 
 import { createHash } from 'node:crypto';
 import { ACL_Authorize, make, type ReplyOf, type Route, routes } from '@serai/api';
-import { AppError, type Clock } from '#base';
+import { AppError, boundedCache, type Clock } from '#base';
 import type { Client } from '#client';
 import type { Authenticator, Credentials, Identity } from '#http';
 import type { RpcCaller } from '#rpc';
 import type { AgentRequest, Principal, Server } from '#server';
 import { authorizeByNomad } from './nomad-authorization.ts';
 
-/** Maximum number of authorization responses that a client agent caches. The oldest are evicted first. */
+/** Maximum number of authorization responses that a client agent caches. The least recently used are evicted first. */
 const maxAuthCacheEntries = 1_000;
 /**
  * Maximum age in milliseconds of an authorization response cached by a client agent, even if `acl.token_ttl` is longer.
@@ -127,7 +127,7 @@ interface CacheEntry {
 export class ClientAuthenticator implements Authenticator {
   readonly #options: ClientAuthenticatorOptions;
   readonly #deps: { readonly rpc: RpcCaller; readonly clock: Clock };
-  readonly #cached = new Map<string, CacheEntry>();
+  readonly #cached = boundedCache<CacheEntry>(maxAuthCacheEntries);
   #enabled: boolean;
 
   constructor(
@@ -220,16 +220,11 @@ export class ClientAuthenticator implements Authenticator {
           };
     const expiresMs =
       reply.ExpirationTime === null ? Number.POSITIVE_INFINITY : Date.parse(reply.ExpirationTime);
-    this.#cached.delete(key);
     this.#cached.set(key, {
       identity,
       untilMs: nowMs + Math.min(this.#options.ttlMs, maxAuthCacheAgeMs),
       expiresMs,
     });
-    if (this.#cached.size > maxAuthCacheEntries) {
-      const oldest = this.#cached.keys().next().value;
-      if (oldest !== undefined) this.#cached.delete(oldest);
-    }
     return identity;
   }
 }

@@ -3,11 +3,11 @@
 
 import { createHash } from 'node:crypto';
 import { CatalogACL_Rights, make, type Route } from '@serai/api';
-import { AppError, type Clock } from '#base';
+import { AppError, boundedCache, type Clock } from '#base';
 import type { Authenticator, Credentials, HttpDependencies, Identity } from '#http';
 import type { RpcCaller } from '#rpc';
 
-/** Tokens of catalog requests whose identity an agent caches; the oldest are evicted first. */
+/** Tokens of catalog requests whose identity an agent caches; the least recently used are evicted first. */
 const maxCatalogIdentities = 10_000;
 /** Age in milliseconds at which a cached identity is refreshed in the background. */
 const refreshMs = 10_000;
@@ -34,7 +34,9 @@ interface CatalogAuthenticatorDependencies extends Pick<HttpDependencies, 'nativ
 export class CatalogAuthenticator implements Authenticator {
   readonly #region: string;
   readonly #deps: CatalogAuthenticatorDependencies;
-  readonly #cache = new Map<string, { readonly identity: Identity; readonly atMs: number }>();
+  readonly #cache = boundedCache<{ readonly identity: Identity; readonly atMs: number }>(
+    maxCatalogIdentities,
+  );
 
   constructor(region: string, dependencies: CatalogAuthenticatorDependencies) {
     this.#region = region;
@@ -77,10 +79,7 @@ export class CatalogAuthenticator implements Authenticator {
   }
 
   #remember(key: string, identity: Identity): Identity {
-    this.#cache.delete(key);
     this.#cache.set(key, { identity, atMs: this.#deps.clock.monotonicMs() });
-    const oldest = this.#cache.size > maxCatalogIdentities ? this.#cache.keys().next().value : undefined;
-    if (oldest !== undefined) this.#cache.delete(oldest);
     return identity;
   }
 }

@@ -3,7 +3,7 @@
 // short-lived, so changes take effect quickly.
 
 import { CatalogACL_Rights, consulAnonymousTokenId } from '@serai/api';
-import { AppError, type Clock } from '#base';
+import { AppError, boundedCache, type Clock } from '#base';
 import type { RpcCaller } from '#rpc';
 import { CacheRefresher, isOutage } from '#rpc';
 import { type Authorizer, allowAll, denyAll } from './authorizer.ts';
@@ -13,8 +13,8 @@ import type { ConsulRuleSet } from './rule.ts';
 /** Maximum age in milliseconds of a token's cached catalog permissions. After it, the servers are queried again. */
 const maxAgeMs = 1_000;
 /**
- * Maximum number of tokens whose catalog permissions are cached for use when no server is reachable. The oldest are
- * evicted first.
+ * Maximum number of tokens whose catalog permissions are cached for use when no server is reachable. The least
+ * recently used are evicted first.
  */
 export const maxCachedAuthorizers = 1_000;
 /** Timeout in milliseconds for fetching a token's catalog permissions from the servers. After it, the call fails. */
@@ -46,7 +46,7 @@ export class AuthorizerCache {
   readonly #rpc: RpcCaller;
   readonly #clock: Clock;
   readonly #refresher: CacheRefresher;
-  readonly #known = new Map<string, Known>();
+  readonly #known = boundedCache<Known>(maxCachedAuthorizers);
 
   constructor(
     options: AuthorizerCacheOptions,
@@ -82,10 +82,7 @@ export class AuthorizerCache {
     const atMs = this.#clock.monotonicMs();
     try {
       const { authorizer, explicit } = await this.#ask(token);
-      this.#known.delete(token);
       this.#known.set(token, { authorizer, explicit, atMs });
-      const oldest = this.#known.size > maxCachedAuthorizers ? this.#known.keys().next().value : undefined;
-      if (oldest !== undefined) this.#known.delete(oldest);
       return authorizer;
     } catch (error) {
       if (AppError.from(error).code === 'denied') this.#known.delete(token);

@@ -2,8 +2,7 @@
 // The DNS server's catalog cache. Frequently requested reads are kept current with blocking queries, and recent results
 // are kept for when no server is reachable.
 
-import type { Clock, Logger } from '#base';
-import { TaskSet } from '#base';
+import { type BoundedCache, boundedCache, type Clock, type Logger, TaskSet } from '#base';
 import { CacheRefresher, isOutage } from '#rpc';
 import type { CatalogSource, InstanceQuery, QueryCall, ReadOptions, ReadResult } from '../catalog/source.ts';
 
@@ -53,7 +52,7 @@ export class CatalogReadCache {
   readonly #clock: Clock;
   readonly #work: TaskSet;
   readonly #refresher: CacheRefresher;
-  readonly #kept = new Map<string, CachedRead>();
+  readonly #kept: BoundedCache<CachedRead>;
   readonly #limits: ReadCacheLimits;
   #followed = 0;
 
@@ -63,6 +62,7 @@ export class CatalogReadCache {
     limits: ReadCacheLimits = { followed: maxFollowed, results: maxCachedResults },
   ) {
     this.#limits = limits;
+    this.#kept = boundedCache(limits.results);
     this.#source = source;
     this.#clock = dependencies.clock;
     this.#refresher = new CacheRefresher(refreshTimeoutMs, dependencies.clock);
@@ -135,19 +135,10 @@ export class CatalogReadCache {
     const known = this.#kept.get(key);
     const kept = known ?? { answer, atMs: nowMs, readMs: nowMs, reads: 1, live: false, followed: false };
     if (!kept.live) Object.assign(kept, { answer, atMs: nowMs });
-    this.#keep(key, kept);
+    this.#kept.set(key, kept);
     if (options.stale && !kept.followed && kept.reads >= hotReads && this.#followed < this.#limits.followed)
       this.#work.run('follow the catalog', (signal) => this.#follow(kept, { ...options, signal }, call));
     return kept;
-  }
-
-  /** Stores a result and evicts the least recently used one. */
-  #keep(key: string, kept: CachedRead): void {
-    this.#kept.delete(key);
-    this.#kept.set(key, kept);
-    if (this.#kept.size <= this.#limits.results) return;
-    const oldest = this.#kept.keys().next().value;
-    if (oldest !== undefined) this.#kept.delete(oldest);
   }
 
   async #follow(

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Serf's member registry: tracks which members left gracefully and which failed, and when to remove them.
 
+import { boundedCache } from '#base';
 import type { Member, MemberChange, MemberStatus } from '../membership.ts';
 import type { Peer } from '../swim/peer.ts';
 import type { TimerQueue } from '../swim/timer-queue.ts';
@@ -49,7 +50,7 @@ export class MemberRegistry {
   readonly #clock: LamportClock;
   readonly #onChange: (change: MemberChange) => void;
   readonly #entries = new Map<string, Entry>();
-  readonly #intents = new Map<string, Intent>();
+  readonly #intents = boundedCache<Intent>(maxIntents);
   #reaping = false;
 
   constructor(
@@ -181,21 +182,14 @@ export class MemberRegistry {
 
   #keepIntent(name: string, intent: { kind: Intent['kind']; time: number }): boolean {
     const now = this.#timers.nowMs;
-    const known = this.#intents.get(name);
+    const known = this.#intents.peek(name);
     if (known && now - known.atMs <= intentTtlMs && intent.time <= known.time) return false;
-    this.#intents.delete(name);
-    if (this.#intents.size >= maxIntents) {
-      for (const [oldest] of this.#intents) {
-        this.#intents.delete(oldest);
-        break;
-      }
-    }
     this.#intents.set(name, { ...intent, atMs: now });
     return true;
   }
 
   #takeIntent(name: string): Intent | undefined {
-    const intent = this.#intents.get(name);
+    const intent = this.#intents.peek(name);
     this.#intents.delete(name);
     return intent && this.#timers.nowMs - intent.atMs <= intentTtlMs ? intent : undefined;
   }

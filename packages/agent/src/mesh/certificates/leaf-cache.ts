@@ -2,10 +2,10 @@
 // Makes the private keys of mesh certificates where they are used, and decides when to renew them.
 
 import type { MeshLeaf, MeshTrust } from '@serai/api';
-import type { Clock } from '#base';
+import { boundedCache, type Clock } from '#base';
 import { certificateRequest, keyPem, newKey } from '#pki';
 
-/** Maximum number of mesh certificates that an agent caches for services that do their own TLS. The oldest is evicted. */
+/** Maximum number of mesh certificates cached for services that do their own TLS. The least recently used is evicted. */
 const maxCachedLeaves = 4_096;
 
 /** A mesh certificate with its private key. */
@@ -48,7 +48,7 @@ export interface MeshLeafServers {
 /** Caches mesh certificates by identity, so that polling and blocking queries cost no signature. */
 export class MeshLeafCache {
   readonly #clock: Clock;
-  readonly #credentials = new Map<string, MeshCredential>();
+  readonly #credentials = boundedCache<MeshCredential>(maxCachedLeaves);
   readonly #signing = new Map<string, Promise<MeshCredential>>();
 
   constructor(clock: Clock) {
@@ -85,10 +85,7 @@ export class MeshLeafCache {
       this.#signing.get(key) ?? obtainMeshCredential(sign).finally(() => this.#signing.delete(key));
     this.#signing.set(key, signing);
     const credential = await signing;
-    this.#credentials.delete(key);
     this.#credentials.set(key, credential);
-    const [oldest] = this.#credentials.keys();
-    if (oldest !== undefined && this.#credentials.size > maxCachedLeaves) this.#credentials.delete(oldest);
     return credential;
   }
 }

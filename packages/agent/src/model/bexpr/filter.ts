@@ -3,7 +3,7 @@
 // on each change.
 
 import type { Schema } from '@serai/api';
-import { AppError, maxRegexSize, regexSize } from '#base';
+import { AppError, type BoundedCache, boundedCache, maxRegexSize, regexSize } from '#base';
 import type { Expression } from './ast.ts';
 import { FilterBudget } from './budget.ts';
 import { checkTypes, compileTest } from './compare.ts';
@@ -16,7 +16,7 @@ export { maxFilterDepth, maxFilterLength, maxFilterNodes } from './parser.ts';
 /** A compiled filter expression: returns whether an object matches. */
 export type Filter = (object: object) => boolean;
 
-/** Maximum number of compiled filters cached per schema. The oldest are evicted first. */
+/** Maximum number of compiled filters cached per schema. The least recently used are evicted first. */
 const maxRemembered = 128;
 
 /**
@@ -26,7 +26,7 @@ const maxRememberedRegexSize = 1_000;
 /** Steps for one element of `any` or `all`, in addition to its body. */
 const elementSteps = 8;
 
-const remembered = new WeakMap<object, Map<string, Test>>();
+const remembered = new WeakMap<object, BoundedCache<Test>>();
 const noSchema = {};
 
 /**
@@ -48,7 +48,7 @@ function testOf(text: string, schema: Schema | undefined): Test {
   const owner = schema ?? noSchema;
   let known = remembered.get(owner);
   if (!known) {
-    known = new Map();
+    known = boundedCache(maxRemembered);
     remembered.set(owner, known);
   }
   const found = known.get(text);
@@ -61,9 +61,7 @@ function testOf(text: string, schema: Schema | undefined): Test {
       `the regular expressions of the filter are too large (more than ${maxRegexSize} instructions): use smaller repetition counts`,
     );
   const test = build(expression, schema);
-  if (size > maxRememberedRegexSize) return test;
-  if (known.size >= maxRemembered) known.delete(known.keys().next().value ?? '');
-  known.set(text, test);
+  if (size <= maxRememberedRegexSize) known.set(text, test);
   return test;
 }
 

@@ -2,7 +2,7 @@
 // Rate limits join attempts per IP address. A 128-bit secret can't be guessed anyway, so this only limits noise and
 // load.
 
-import type { Clock } from '#base';
+import { boundedCache, type Clock } from '#base';
 
 /**
  * Maximum number of failed attempts to join the cluster per IP address per minute. Beyond it, the address is denied.
@@ -31,7 +31,7 @@ interface Window {
  */
 export class JoinLimiter {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
-  readonly #windows = new Map<string, Window>();
+  readonly #windows = boundedCache<Window>(maxJoinAddresses);
 
   constructor(dependencies: { readonly clock: Pick<Clock, 'monotonicMs'> }) {
     this.#clock = dependencies.clock;
@@ -61,15 +61,10 @@ export class JoinLimiter {
 
   #window(address: string): Window {
     const nowMs = this.#clock.monotonicMs();
-    const known = this.#windows.get(address);
+    const known = this.#windows.peek(address);
     if (known && known.endsMs > nowMs) return known;
     const fresh = { endsMs: nowMs + windowMs, connections: 0, attempts: 0 };
-    this.#windows.delete(address);
     this.#windows.set(address, fresh);
-    if (this.#windows.size > maxJoinAddresses) {
-      const oldest = this.#windows.keys().next().value;
-      if (oldest !== undefined) this.#windows.delete(oldest);
-    }
     return fresh;
   }
 }

@@ -3,6 +3,7 @@
 // header.
 
 import { createPublicKey, type JsonWebKey, sign, verify } from 'node:crypto';
+import { type BoundedCache, boundedCache } from '#base';
 import type { PublicSigningKey, SigningKey } from '../root-key.ts';
 import type { WorkloadClaims } from './claims.ts';
 
@@ -11,7 +12,7 @@ const maxTokenLength = 16_384;
 /** Tolerated clock skew in seconds. */
 const leewaySeconds = 30;
 
-/** Maximum number of verified workload identity tokens remembered per key. The oldest is verified again on its next use. */
+/** Maximum number of verified workload identity tokens remembered per key. The least recently used is evicted. */
 const maxVerifiedTokens = 10_000;
 
 type Claims = Readonly<Record<string, unknown>>;
@@ -20,7 +21,7 @@ type Claims = Readonly<Record<string, unknown>>;
  * Claims of the tokens whose signature a key has verified. Each blocking query of a task is authorized again after
  * every change, and a signature check costs a hundred times as much as the rest.
  */
-const verifiedTokens = new WeakMap<PublicSigningKey, Map<string, Claims>>();
+const verifiedTokens = new WeakMap<PublicSigningKey, BoundedCache<Claims>>();
 
 const encoded = (value: object): string => Buffer.from(JSON.stringify(value)).toString('base64url');
 
@@ -83,7 +84,7 @@ export function verifyJwt(token: string, rules: JwtVerifyOptions): Claims | stri
 
 /** Returns the claims if `key` signed the token, or else the reason for rejection. */
 function signedClaims(token: string, key: PublicSigningKey): Claims | string {
-  const verified = verifiedTokens.get(key) ?? new Map<string, Claims>();
+  const verified = verifiedTokens.get(key) ?? boundedCache<Claims>(maxVerifiedTokens);
   const known = verified.get(token);
   if (known) return known;
   const [head = '', body = '', signature = ''] = token.split('.');
@@ -96,7 +97,6 @@ function signedClaims(token: string, key: PublicSigningKey): Claims | string {
     Buffer.from(signature, 'base64url'),
   );
   if (!genuine) return 'its signature is wrong';
-  if (verified.size >= maxVerifiedTokens) verified.delete(verified.keys().next().value ?? '');
   verifiedTokens.set(key, verified.set(token, claims));
   return claims;
 }

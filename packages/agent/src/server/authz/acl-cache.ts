@@ -11,15 +11,16 @@ import {
   type WorkloadClaims,
   workloadAcl,
 } from '#acl';
+import { boundedCache } from '#base';
 import type { StateReader } from '#state';
 
-/** Maximum number of cached compiled ACLs. The oldest is evicted first. */
+/** Maximum number of cached compiled ACLs. The least recently used is evicted first. */
 const maxCompiledAcls = 1_000;
 
 /** Compiles sets of stored policies into ACLs and caches them until a policy changes. */
 export class AclCache {
   readonly #parsed = new WeakMap<ACLPolicy, ParsedPolicy | undefined>();
-  readonly #compiled = new Map<string, Acl>();
+  readonly #compiled = boundedCache<Acl>(maxCompiledAcls);
   readonly #attached = new WeakMap<Acl, readonly string[]>();
   #table: unknown;
 
@@ -65,10 +66,6 @@ export class AclCache {
     if (known) return known;
     const acl = compile();
     this.#compiled.set(key, acl);
-    if (this.#compiled.size > maxCompiledAcls) {
-      const oldest = this.#compiled.keys().next().value;
-      if (oldest !== undefined) this.#compiled.delete(oldest);
-    }
     return acl;
   }
 

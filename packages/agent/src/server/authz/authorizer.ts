@@ -5,7 +5,7 @@
 import { hash, timingSafeEqual } from 'node:crypto';
 import { zeroTime } from '@serai/api';
 import type { Acl, Action, WorkloadClaims } from '#acl';
-import { AppError, type Clock } from '#base';
+import { AppError, boundedCache, type Clock } from '#base';
 import { hasTaskEnded } from '#model';
 import { type CallerReference, findCertSubject, type StateReader, type StateStore } from '#state';
 import type { Principal } from './principal.ts';
@@ -39,7 +39,7 @@ export class TokenHasher {
 /** A workload identity is a JWT and contains dots. An ACL secret does not. */
 const isJwt = (token: string): boolean => token.includes('.');
 
-/** Maximum number of cached resolved tokens. The oldest is evicted first. */
+/** Maximum number of cached resolved tokens. The least recently used is evicted first. */
 const maxCachedCallers = 10_000;
 
 /** Finds the identity and ACL permissions behind a request's credentials in the server's state. */
@@ -79,7 +79,7 @@ interface AuthorizerDependencies {
 export class RegionAuthorizer {
   readonly #deps: AuthorizerDependencies;
   readonly #hash = new TokenHasher();
-  readonly #known = new Map<string, Principal>();
+  readonly #known = boundedCache<Principal>(maxCachedCallers);
   /** The callers that this server is acting for, by the hash of a secret that only it knows. */
   readonly #lent = new Map<string, CallerReference>();
   readonly #listeners = new Set<() => void>();
@@ -191,10 +191,6 @@ export class RegionAuthorizer {
       return acl && { kind: 'node', id: node.ID, name: node.Name, acl };
     }
     this.#known.set(key, found);
-    if (this.#known.size > maxCachedCallers) {
-      const oldest = this.#known.keys().next().value;
-      if (oldest !== undefined) this.#known.delete(oldest);
-    }
     return found;
   }
 

@@ -2,7 +2,7 @@
 // Recently denied requests. The caller only receives an ID, with which an operator can look up the reason.
 
 import type { Action, Decision } from '#acl';
-import { AppError, type Clock, type Random } from '#base';
+import { AppError, boundedCache, type Clock, type Random } from '#base';
 import type { PrincipalKind } from './principal.ts';
 
 /** Maximum number of denied requests that a server remembers. The oldest is evicted first. */
@@ -27,7 +27,7 @@ export interface Denial {
 /** A bounded in-memory log of denied requests, by request ID. */
 export class DenialLog {
   readonly #deps: { readonly clock: Clock; readonly random: Random };
-  readonly #entries = new Map<string, Denial>();
+  readonly #entries = boundedCache<Denial>(maxDenials);
   /** The number of denials in each second of the last minute. */
   readonly #counts = new Map<number, number>();
 
@@ -41,10 +41,6 @@ export class DenialLog {
     const denial = { id, at: clock.nowIso(), ...refused };
     this.count();
     this.#entries.set(id, denial);
-    if (this.#entries.size > maxDenials) {
-      const oldest = this.#entries.keys().next().value;
-      if (oldest !== undefined) this.#entries.delete(oldest);
-    }
     return denial;
   }
 
@@ -81,7 +77,7 @@ export class DenialLog {
   }
 
   find(id: string): Denial | undefined {
-    return this.#entries.get(id);
+    return this.#entries.peek(id);
   }
 }
 

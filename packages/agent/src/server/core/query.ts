@@ -3,7 +3,7 @@
 
 import { createHash } from 'node:crypto';
 import type { QueryMeta, QueryOptions } from '@serai/api';
-import { AppError } from '#base';
+import { AppError, type BoundedCache, boundedCache } from '#base';
 import type { Page } from '#model';
 import type { RpcContext } from '#rpc';
 import { type StateSnapshot, type TableName, WatchSet } from '#state';
@@ -126,7 +126,7 @@ export function listKey(view: string, args: QueryOptions): string {
   return JSON.stringify([view, asked]);
 }
 
-/** Maximum number of responses per response cache. The oldest is evicted first. */
+/** Maximum number of responses per response cache. The least recently used is evicted first. */
 const maxCachedReplies = 256;
 /** Maximum table size, in rows, for which unpaged lists are cached. */
 const maxCachedRows = 10_000;
@@ -136,7 +136,7 @@ const maxCachedPage = 1_000;
 /** One cache level per table, weakly keyed so that responses don't keep old rows alive. */
 interface CacheLevel {
   byTable?: WeakMap<object, CacheLevel>;
-  replies?: Map<string, object>;
+  replies?: BoundedCache<object>;
 }
 
 /**
@@ -168,11 +168,10 @@ export class ReplyCache {
     if (known) return known as T;
     const reply = build();
     replies.set(key, reply);
-    if (replies.size > maxCachedReplies) replies.delete(replies.keys().next().value as string);
     return reply;
   }
 
-  #repliesOf(snapshot: StateSnapshot): Map<string, object> {
+  #repliesOf(snapshot: StateSnapshot): BoundedCache<object> {
     let level = this.#root;
     for (const name of this.#tables) {
       const table = snapshot.tables[name];
@@ -184,7 +183,7 @@ export class ReplyCache {
       }
       level = next;
     }
-    level.replies ??= new Map();
+    level.replies ??= boundedCache(maxCachedReplies);
     return level.replies;
   }
 }

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
 // Encodes events as JSON frames, once for all subscribers with the same filter.
 
-import { unpooledBuffer } from '#base';
+import { boundedCache, unpooledBuffer } from '#base';
 import type { Event } from './event.ts';
 import { eventJson } from './events-of.ts';
 import type { EventDelivery } from './subscription.ts';
 
-/** Maximum size of the cache of encoded event frames, in bytes. The oldest are evicted first. */
+/** Maximum size of the cache of encoded event frames, in bytes. The least recently used are evicted first. */
 export const maxEncodedBytes = 8 * 1024 * 1024;
 /**
  * Maximum number of events per JSON frame of the event stream. A large commit is sent as several frames with the same
@@ -26,8 +26,7 @@ export const heartbeatFrame: Uint8Array = Buffer.from('{}');
  * Encodes batches of events as JSON frames of the event stream, and caches them for subscribers with the same filter.
  */
 export class EncodedFrames {
-  readonly #known = new Map<string, readonly Uint8Array[]>();
-  #bytes = 0;
+  readonly #known = boundedCache(maxEncodedBytes, sizeOf);
 
   /** Yields frames one at a time, so that a large commit doesn't block the event loop. */
   *of(delivery: EventDelivery, signature: string): Generator<Uint8Array> {
@@ -47,24 +46,11 @@ export class EncodedFrames {
       frames.push(frame);
       yield frame;
     }
-    this.#keep(key, frames);
+    if (frames.length > 0) this.#known.set(key, frames);
   }
 
   clear(): void {
     this.#known.clear();
-    this.#bytes = 0;
-  }
-
-  #keep(key: string, frames: readonly Uint8Array[]): void {
-    const size = sizeOf(frames);
-    if (size > maxEncodedBytes || this.#known.has(key)) return;
-    this.#known.set(key, frames);
-    this.#bytes += size;
-    for (const [oldest, old] of this.#known) {
-      if (this.#bytes <= maxEncodedBytes) return;
-      this.#known.delete(oldest);
-      this.#bytes -= sizeOf(old);
-    }
   }
 }
 

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 // The agent's response cache for requests with `?cached`.
 
-import { AppError, type Clock } from '#base';
+import { AppError, boundedCache, type Clock } from '#base';
 
-/** Maximum number of responses in the Consul API's agent cache. The oldest are evicted first. */
+/** Maximum number of responses in the Consul API's agent cache. The least recently used are evicted first. */
 const maxKept = 1_000;
 /** The maximum age in milliseconds of a cached response if the request sets none. */
 const usualAgeMs = 1_000;
@@ -48,7 +48,7 @@ export interface CacheLookup {
 
 class ResponseCache {
   readonly #clock: Clock;
-  readonly #kept = new Map<string, CachedReply>();
+  readonly #kept = boundedCache<CachedReply>(maxKept);
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -65,9 +65,7 @@ class ResponseCache {
     if (known && !waits && ageMs <= cacheControl.maxAgeMs) return { value: known.value, hit: true, ageMs };
     try {
       const value = await fetchReply();
-      this.#kept.delete(key);
       this.#kept.set(key, { value, atMs: this.#clock.monotonicMs() });
-      if (this.#kept.size > maxKept) this.#kept.delete(this.#kept.keys().next().value ?? '');
       return { value, hit: false, ageMs: 0 };
     } catch (error) {
       if (known && ageMs <= cacheControl.staleIfErrorMs) return { value: known.value, hit: true, ageMs };

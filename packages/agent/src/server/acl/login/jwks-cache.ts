@@ -2,10 +2,10 @@
 // Caches the JSON Web Key Sets (JWKS) of identity providers.
 
 import type { JSONWebKeySet } from 'jose';
-import { AppError, type Clock } from '#base';
+import { AppError, boundedCache, type Clock } from '#base';
 import { providerFetch } from './provider-fetch.ts';
 
-/** Maximum number of cached JWKS documents. The oldest is evicted first. */
+/** Maximum number of cached JWKS documents. The least recently used is evicted first. */
 const maxKeySets = 100;
 /** How long a JWKS document is cached, in milliseconds. */
 const keySetTtlMs = 600_000;
@@ -26,7 +26,7 @@ interface CacheEntry {
 /** Fetches and caches the JSON Web Key Sets of identity providers. */
 export class JwksCache {
   readonly #clock: Clock;
-  readonly #cache = new Map<string, CacheEntry>();
+  readonly #cache = boundedCache<CacheEntry>(maxKeySets);
 
   constructor(dependencies: { readonly clock: Clock }) {
     this.#clock = dependencies.clock;
@@ -40,11 +40,8 @@ export class JwksCache {
     const ttlMs = options.again ? keySetRefreshMs : keySetTtlMs;
     if (known && nowMs - known.atMs < ttlMs) return known.keys;
     const keys = this.#load(source);
-    this.#cache.delete(name);
     this.#cache.set(name, { keys, atMs: nowMs });
     keys.catch(() => this.#cache.delete(name));
-    const [oldest] = this.#cache.keys();
-    if (this.#cache.size > maxKeySets && oldest !== undefined) this.#cache.delete(oldest);
     return keys;
   }
 

@@ -5,7 +5,7 @@
 import type { CatalogPolicy, CatalogRole } from '@serai/api';
 import { consulAnonymousTokenId } from '@serai/api';
 import { denyAll as noRegionAccess } from '#acl';
-import { AppError, type Clock, type Secret } from '#base';
+import { AppError, boundedCache, type Clock, type Secret } from '#base';
 import {
   type Authorizer,
   allowAll,
@@ -38,7 +38,7 @@ import {
 } from './attached-rules.ts';
 import { anonymousSecret, managementPolicyId, policyById, policyByName, tokenById } from './built-in.ts';
 
-/** Maximum number of Consul tokens whose compiled permissions a server caches. The oldest are evicted first. */
+/** Maximum number of Consul tokens whose compiled permissions a server caches. The least recently used is evicted. */
 export const maxCachedCatalogCallers = 10_000;
 
 /** A server's settings for Consul-compatible ACLs. */
@@ -137,7 +137,7 @@ export class CatalogTokenResolver {
   readonly options: CatalogAclOptions;
   readonly #deps: CatalogTokenResolverDependencies;
   /** Keyed by the hash of a catalog token's secret, or by the kind and identity of another principal. */
-  readonly #known = new Map<string, CatalogPermissions>();
+  readonly #known = boundedCache<CatalogPermissions>(maxCachedCatalogCallers);
   readonly #parsed = new WeakMap<CatalogPolicy, ConsulRuleSet>();
   #index = -1;
 
@@ -327,8 +327,6 @@ export class CatalogTokenResolver {
 
   #keep(key: string, permissions: CatalogPermissions): CatalogPermissions {
     this.#known.set(key, permissions);
-    const oldest = this.#known.size > maxCachedCatalogCallers ? this.#known.keys().next().value : undefined;
-    if (oldest !== undefined) this.#known.delete(oldest);
     return permissions;
   }
 }

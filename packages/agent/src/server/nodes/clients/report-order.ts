@@ -2,6 +2,8 @@
 // Recognizes a client's report that a later one has overtaken. A client repeats an unanswered call on another server,
 // so the first copy can still arrive afterward, and would bring an old status back.
 
+import { boundedCache } from '#base';
+
 /** Maximum number of nodes whose latest report is remembered. The one that has been silent for longest is evicted. */
 const maxRememberedNodes = 100_000;
 
@@ -13,18 +15,15 @@ interface ReportPlace {
 
 /** Remembers the latest report of each node. */
 export class ReportOrder {
-  readonly #latest = new Map<string, ReportPlace>();
+  readonly #latest = boundedCache<ReportPlace>(maxRememberedNodes);
 
   /** Notes a report, and returns whether to apply it. Start times are only compared for equality, since clocks jump. */
   admit(nodeId: string, { AgentStartedMs, Sequence = 0 }: ReportPlace): boolean {
     if (Sequence === 0) return true;
-    const latest = this.#latest.get(nodeId);
+    const latest = this.#latest.peek(nodeId);
     if (latest?.AgentStartedMs === AgentStartedMs && Sequence < (latest?.Sequence ?? 0)) return false;
 
-    this.#latest.delete(nodeId);
     this.#latest.set(nodeId, { AgentStartedMs, Sequence });
-    const oldest = this.#latest.size > maxRememberedNodes ? this.#latest.keys().next().value : undefined;
-    if (oldest !== undefined) this.#latest.delete(oldest);
     return true;
   }
 }

@@ -2,7 +2,7 @@
 // Explains placement failures for the attention list.
 
 import type { Job } from '@serai/api';
-import { runToCompletion } from '#base';
+import { boundedCache, runToCompletion } from '#base';
 import { explainCapacity, newFleet } from '#scheduler';
 import type { StateSnapshot } from '#state';
 import type { CoreContext } from '../../core/context.ts';
@@ -12,7 +12,7 @@ import type { DetailSource } from './issue.ts';
 
 /** How long the explanation of a placement failure is cached, in milliseconds. */
 const cacheTtlMs = 5_000;
-/** Maximum number of cached placement explanations. The oldest is evicted first. */
+/** Maximum number of cached placement explanations. The least recently used is evicted first. */
 const maxCached = 200;
 
 type Reason = ReturnType<DetailSource['placement']>;
@@ -20,7 +20,9 @@ type Reason = ReturnType<DetailSource['placement']>;
 /** Explains why task groups can't be placed. Results are cached briefly, since each one scans every node. */
 export class PlacementExplainer {
   readonly #context: Pick<CoreContext, 'clock' | 'options' | 'random' | 'store'>;
-  readonly #cache = new Map<string, { readonly job: Job; readonly atMs: number; readonly reason: Reason }>();
+  readonly #cache = boundedCache<{ readonly job: Job; readonly atMs: number; readonly reason: Reason }>(
+    maxCached,
+  );
   #fleet = newFleet();
 
   constructor(context: Pick<CoreContext, 'clock' | 'options' | 'random' | 'store'>) {
@@ -41,10 +43,7 @@ export class PlacementExplainer {
         if (!job) return { why: '', next: '' };
         if (known?.job === job && nowMs - known.atMs < cacheTtlMs) return known.reason;
         const reason = this.#find(state, { job, group, showsNodes });
-        this.#cache.delete(key);
         this.#cache.set(key, { job, atMs: nowMs, reason });
-        const [oldest] = this.#cache.keys();
-        if (this.#cache.size > maxCached && oldest !== undefined) this.#cache.delete(oldest);
         return reason;
       },
     };

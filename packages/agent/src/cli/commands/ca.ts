@@ -4,6 +4,7 @@
 import {
   type ApiClient,
   ApiError,
+  formatDuration,
   type Pki_Status,
   type PkiAuthority,
   type ReplyOf,
@@ -21,7 +22,7 @@ import { attempting } from '../failure.ts';
 import type { Flags } from '../flags.ts';
 import { confirmUnnamedLoss, guardFlags, previewLoss } from '../guard.ts';
 import { dataFlags, printData, schemaOf } from '../output/data.ts';
-import { formatDuration, formatUntil } from '../output/format.ts';
+import { formatUntil } from '../output/format.ts';
 import { formatKeyValue, formatList } from '../output/ui.ts';
 
 type Status = ReplyOf<typeof Pki_Status>;
@@ -47,7 +48,7 @@ a rotation, those that have not renewed yet.`,
     context.ui.output(
       formatKeyValue([
         ['Cluster ID', status.ClusterID],
-        ['Certificate TTL', formatDuration(status.LeafTTL / 1e6)],
+        ['Certificate TTL', formatDuration(status.LeafTTL)],
         ['State', rotationState(status)],
       ]),
     );

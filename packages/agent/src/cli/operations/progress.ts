@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 // Shows the progress of operations.
 
-import type { OperationProgress } from '@serai/api';
+import { formatDuration, type OperationProgress, second } from '@serai/api';
 import type { CommandContext } from '../command.ts';
-import { formatBytes, formatDuration } from '../output/format.ts';
+import { formatBytes } from '../output/format.ts';
 import { LiveBlock } from '../output/live-block.ts';
 
 /** What showing progress needs of a command's context. */
@@ -70,4 +70,4 @@ export class ProgressDisplay {
 
 /** Formats the whole seconds since a reading of the monotonic clock. */
 const elapsedSince = ({ clock }: Terminal, beganMs: number): string =>
-  formatDuration(Math.round((clock.monotonicMs() - beganMs) / 1000) * 1000);
+  formatDuration(Math.round((clock.monotonicMs() - beganMs) / 1000) * second);

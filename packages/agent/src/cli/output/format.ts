@@ -88,13 +88,3 @@ export function formatUntil(timeMs: number, nowMs: number): string {
 export function formatBool(value: boolean): string {
   return value ? 'true' : 'false';
 }
-
-/** Formats milliseconds as a duration, such as `1h30m0s`, `45s` or `1.5s`. */
-export function formatDuration(ms: number): string {
-  if (ms < 1000) return `${ms}ms`;
-  const hours = Math.floor(ms / 3_600_000);
-  const minutes = Math.floor((ms % 3_600_000) / 60_000);
-  const seconds = (ms % 60_000) / 1000;
-  const parts = [hours > 0 ? `${hours}h` : '', hours > 0 || minutes > 0 ? `${minutes}m` : '', `${seconds}s`];
-  return parts.join('');
-}

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // sprig's date functions. The local time zone is always UTC, so that a file renders the same on every node.
 
-import { parseDuration } from '@serai/api';
+import { formatDuration, parseDuration } from '@serai/api';
 import { defineFunction, stringArg } from '../values/arguments.ts';
-import { formatGoDuration } from '../values/print.ts';
 import { formatTime, nanosecondsOf, parseTime, timeValue } from '../values/time.ts';
 import { type FunctionTable, GoDuration, type Value } from '../values/value.ts';
 
@@ -76,8 +75,8 @@ export function dateFunctions(now: bigint): FunctionTable {
     toDate,
     mustToDate: toDate,
     unixEpoch: defineFunction(1, (value) => String(momentOf(value) / nsPerSecond)),
-    ago: defineFunction(1, (value) => formatGoDuration(Number((now - momentOf(value)) / nsPerSecond) * 1e9)),
-    duration: defineFunction(1, (value) => formatGoDuration(Number(value) * 1e9 || 0)),
+    ago: defineFunction(1, (value) => formatDuration(Number((now - momentOf(value)) / nsPerSecond) * 1e9)),
+    duration: defineFunction(1, (value) => formatDuration(Number(value) * 1e9 || 0)),
     durationRound: defineFunction(1, (value) => roundDuration(durationOf(value))),
   };
 }

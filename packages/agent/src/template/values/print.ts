@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Values as Go's fmt prints them by default (%v).
 
+import { formatDuration } from '@serai/api';
 import { escapedByte } from './bytes.ts';
 import { GoDuration, GoFloat, GoMap, GoNumber, GoStruct, isList, type Value } from './value.ts';
 
@@ -16,7 +17,7 @@ export function formatGoValue(value: Value): string {
   if (typeof value === 'string') return value;
   if (value instanceof GoFloat) return formatGoFloat(value.value);
   if (value instanceof GoNumber) return value.text;
-  if (value instanceof GoDuration) return formatGoDuration(value.nanoseconds);
+  if (value instanceof GoDuration) return formatDuration(value.nanoseconds);
   if (isList(value)) return `[${value.map(formatGoValue).join(' ')}]`;
   if (value instanceof GoMap) {
     const pairs = [...value.entries].map(([key, item]) => `${key}:${formatGoValue(item)}`);
@@ -56,32 +57,6 @@ function fixedText(value: number): string {
 /** Formats an exponent with a sign and at least two digits, such as `+06`. */
 export function formatExponent(power: number): string {
   return `${power < 0 ? '-' : '+'}${String(Math.abs(power)).padStart(2, '0')}`;
-}
-
-const smallUnits: readonly (readonly [string, number])[] = [
-  ['ms', 1e6],
-  ['µs', 1e3],
-  ['ns', 1],
-];
-
-/** Formats nanoseconds like Go's `Duration.String`, such as `1h2m3.5s`. */
-export function formatGoDuration(nanoseconds: number): string {
-  if (nanoseconds === 0) return '0s';
-  const sign = nanoseconds < 0 ? '-' : '';
-  const total = Math.abs(nanoseconds);
-  if (total < 1e9) {
-    const [unit, size] = smallUnits.find(([, s]) => total >= s) ?? (['ns', 1] as const);
-    return `${sign}${String(total / size)}${unit}`;
-  }
-  const hours = Math.floor(total / 3.6e12);
-  const minutes = Math.floor((total % 3.6e12) / 6e10);
-  const rest = total % 6e10;
-  const fraction = String(rest % 1e9)
-    .padStart(9, '0')
-    .replace(/(?<!0)0+$/, '');
-  const seconds = `${Math.floor(rest / 1e9)}${fraction === '' ? '' : `.${fraction}`}s`;
-  if (hours > 0) return `${sign}${hours}h${minutes}m${seconds}`;
-  return minutes > 0 ? `${sign}${minutes}m${seconds}` : `${sign}${seconds}`;
 }
 
 /** Quotes and escapes a string like Go's `%q`. */

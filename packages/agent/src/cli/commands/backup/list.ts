@@ -5,13 +5,14 @@ import {
   type BackupSettings,
   type BackupSource,
   backupOperationText,
+  formatDuration,
   routes,
 } from '@serai/api';
 import { counted, UsageError } from '#base';
 import { defineCommand } from '../../command.ts';
 import { connect } from '../../connection/api.ts';
 import { dataFlags, printData, schemaOf } from '../../output/data.ts';
-import { formatAge, formatBytes, formatDuration, formatTime, shortId } from '../../output/format.ts';
+import { formatAge, formatBytes, formatTime, shortId } from '../../output/format.ts';
 import { formatKeyValue, formatList } from '../../output/ui.ts';
 import { deletedNamesakeLines, findSource, readOverview, sourceName } from './operations.ts';
 
@@ -50,10 +51,7 @@ export const trialText = 'This cluster is a trial restore: it makes no backups.'
 /** Describes the schedule and the retention. */
 export function scheduleText(settings: BackupSettings): string {
   const { Interval, KeepLast, KeepDaily, KeepWeekly, RehearsalInterval } = settings;
-  const short = (ns: number): string =>
-    formatDuration(ns / 1e6)
-      .replace(/m0s$/, 'm')
-      .replace(/h0m$/, 'h');
+  const short = (ns: number): string => formatDuration(ns).replace(/m0s$/, 'm').replace(/h0m$/, 'h');
   const when = Interval === 0 ? 'only on request' : `every ${short(Interval)}`;
   const rehearsals = RehearsalInterval ? `; restores are rehearsed every ${short(RehearsalInterval)}` : '';
   return `${when}, keeping the last ${KeepLast}, and one each of ${counted(KeepDaily, 'day')} and ${counted(KeepWeekly, 'week')}${rehearsals}`;
@@ -80,7 +78,7 @@ function problemsOf(source: BackupSource): string[] {
 function restoredText({ LastRestore }: BackupSource, nowMs: number): string {
   if (!LastRestore) return 'never';
   const { Time, Duration, IsRehearsal } = LastRestore;
-  return `${formatAge(Date.parse(Time), nowMs)}, in ${formatDuration(Duration / 1e6)}${IsRehearsal ? ' (rehearsal)' : ''}`;
+  return `${formatAge(Date.parse(Time), nowMs)}, in ${formatDuration(Duration)}${IsRehearsal ? ' (rehearsal)' : ''}`;
 }
 
 const nodeOf = ({ NodeID, NodeName }: BackupSource): string => NodeName || (NodeID === '' ? '-' : 'lost');
@@ -139,7 +137,7 @@ function sourceSections(source: BackupSource, nowMs: number): string[] {
   const verifiedMs = Date.parse(source.Verified);
   const backups = (source.Backups ?? []).map(({ ID, Time, Bytes, Mode, Pause }) => [
     ...[ID, formatTime(Date.parse(Time)), formatBytes(Bytes), Mode || '-'],
-    Pause > 0 ? formatDuration(Pause / 1e6) : '-',
+    Pause > 0 ? formatDuration(Pause) : '-',
   ]);
   const copies = (source.Copies ?? []).map(
     ({ ID, Time, NodeName, NodeID, Path, Pending, Diverged, Member }) => [
@@ -155,7 +153,7 @@ function sourceSections(source: BackupSource, nowMs: number): string[] {
       ['Kind', source.Kind],
       ['Node', nodeOf(source)],
       ['Repository', source.Repository || '-'],
-      ...(source.Interval ? [['Interval', formatDuration(source.Interval / 1e6)] as const] : []),
+      ...(source.Interval ? [['Interval', formatDuration(source.Interval)] as const] : []),
       ['Verified', verifiedMs > 0 ? formatAge(verifiedMs, nowMs) : 'never'],
       ...(source.Kind === 'state' ? [] : [['Restored', restoredText(source, nowMs)] as const]),
       ...(source.RecipeObstacle ? [['Recipe', `not used: ${source.RecipeObstacle}`] as const] : []),

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { routes } from '@serai/api';
+import { formatDuration, millisecond, routes } from '@serai/api';
 import { UsageError } from '#base';
 import {
   type BatchSize,
@@ -19,7 +19,7 @@ import { findJob, jobTarget } from '../../connection/find.ts';
 import { describeFailure } from '../../failure.ts';
 import { type FlagSpecs, type Flags, parseDurationMs } from '../../flags.ts';
 import { Timeline } from '../../monitor/timeline.ts';
-import { formatDuration, shortId } from '../../output/format.ts';
+import { shortId } from '../../output/format.ts';
 
 /** The flags of `job restart`. */
 export const restartFlags = {
@@ -184,7 +184,7 @@ function supervisor(
   timeline: Timeline,
 ): RestartSupervisor {
   const wait = async (ms: number): Promise<void> => {
-    timeline.headline(`Waiting ${formatDuration(ms)} before restarting the next batch`);
+    timeline.headline(`Waiting ${formatDuration(ms * millisecond)} before restarting the next batch`);
     await clock.sleep(ms, signal);
   };
   return {

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
 // `serai mesh ca …`
 
-import { type MeshTrust, parseDuration, routes } from '@serai/api';
+import { formatDuration, type MeshTrust, parseDuration, routes } from '@serai/api';
 import { UsageError } from '#base';
 import { defineCommand } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { attempting } from '../../failure.ts';
 import { dataFlags, printData, schemaOf } from '../../output/data.ts';
-import { formatDuration, formatTime } from '../../output/format.ts';
+import { formatTime } from '../../output/format.ts';
 import { formatList } from '../../output/ui.ts';
 import { changeCommand } from '../../verbs.ts';
 
@@ -19,7 +19,7 @@ function describe({ TrustDomain, LeafTTL, Roots }: MeshTrust): string {
     ID,
     RetiresAt ? `trusted until ${formatTime(new Date(RetiresAt))} at the latest` : 'active',
   ]);
-  return `Trust domain: ${TrustDomain}\nCertificate lifetime: ${formatDuration(LeafTTL / 1e6)}\n\n${formatList([['Root', 'Status'], ...rows])}`;
+  return `Trust domain: ${TrustDomain}\nCertificate lifetime: ${formatDuration(LeafTTL)}\n\n${formatList([['Root', 'Status'], ...rows])}`;
 }
 
 /** The `serai mesh ca status` command. */

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: MPL-2.0
 // `serai mesh status` and `serai mesh explain`.
 
-import { ApiError, type MeshEdge, type MeshGraph, routes } from '@serai/api';
+import { ApiError, formatDuration, type MeshEdge, type MeshGraph, routes, second } from '@serai/api';
 import { defineCommand } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
 import { CommandFailure, isCanceled } from '../../failure.ts';
 import { dataFlags, printData, schemaOf } from '../../output/data.ts';
-import { formatBytes, formatDuration, formatTime } from '../../output/format.ts';
+import { formatBytes, formatTime } from '../../output/format.ts';
 import { formatList } from '../../output/ui.ts';
 
 const counts = ({ Open, Connections, Denied, Failed }: MeshEdge): string[] =>
@@ -28,7 +28,7 @@ export function statusSections({ DefaultAllow, Services, Edges, Proxies }: MeshG
   // `mesh explain` takes a source, so only this command can show these.
   const unidentified = Edges?.filter(({ Source, LastError }) => Source === '' && LastError !== '');
   const proxies = Proxies?.map(({ NodeName, Allocations, StateAge, OldCertificates, Problem }) => [
-    ...[NodeName, String(Allocations), formatDuration(Math.round(StateAge / 1e9) * 1000)],
+    ...[NodeName, String(Allocations), formatDuration(Math.round(StateAge / second) * second)],
     Problem || (OldCertificates > 0 ? `renewing certificates of an old root: ${OldCertificates}` : 'ok'),
   ]);
   return [

@@ -3,10 +3,20 @@
 
 import { open } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import { any, decode, list, map, opt, type Static, str, struct } from '@serai/api';
+import {
+  any,
+  decode,
+  formatDuration,
+  list,
+  map,
+  millisecond,
+  opt,
+  type Static,
+  str,
+  struct,
+} from '@serai/api';
 import { attempting } from '../../failure.ts';
 import type { FlagSpec, FlagSpecs } from '../../flags.ts';
-import { formatDuration } from '../../output/format.ts';
 import { type ConsulCall, consulCommand, given } from '../api.ts';
 import { ConsulIndexes, formatFlags, metaLines, printFormatted } from '../format.ts';
 import { idByPrefix } from './objects.ts';
@@ -71,7 +81,7 @@ async function methodBody(
     Description: flags.textOr('description', before?.Description ?? ''),
     Config: config ?? {},
     ...(ttl > 0
-      ? { MaxTokenTTL: formatDuration(ttl) }
+      ? { MaxTokenTTL: formatDuration(ttl * millisecond) }
       : before?.MaxTokenTTL
         ? { MaxTokenTTL: before.MaxTokenTTL }
         : {}),

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 // `consul acl token …`, `consul acl bootstrap` and `consul acl set-agent-token`
 
-import { consulAnonymousTokenId, list as listOf } from '@serai/api';
+import { consulAnonymousTokenId, formatDuration, list as listOf, millisecond } from '@serai/api';
 import { attempting } from '../../failure.ts';
 import type { FlagSpec, FlagSpecs, Flags } from '../../flags.ts';
-import { formatDuration } from '../../output/format.ts';
 import { type ConsulApi, consulCommand, given } from '../api.ts';
 import { formatFlags, printFormatted } from '../format.ts';
 import { grantFlags, grantsOf, idByPrefix, roleFlags, Token } from './objects.ts';
@@ -49,7 +48,7 @@ export const create = consulCommand({
       SecretID: flags.text('secret'),
       Description: flags.text('description'),
       Local: flags.bool('local'),
-      ...(expires > 0 ? { ExpirationTTL: formatDuration(expires) } : {}),
+      ...(expires > 0 ? { ExpirationTTL: formatDuration(expires * millisecond) } : {}),
       ...(await attempting('Failed to create new token', grantsOf(api, flags))),
     };
     printFormatted(

@@ -2,7 +2,7 @@
 // Reads Compose values in their short and long syntaxes.
 
 import { posix } from 'node:path';
-import { AppError } from '#base';
+import { AppError, parseDockerSize } from '#base';
 import { isSeedMode, mountModeKey, type SeedMode } from '#model';
 
 /** A YAML mapping from a Compose file. */
@@ -99,22 +99,13 @@ function splitCommand(value: string): { words: string[]; ignored: string; hasLin
   return { words: found, ignored: value.slice(at), hasLineBreak };
 }
 
-const byteUnits: Readonly<Record<string, number>> = {
-  '': 1,
-  b: 1,
-  k: 2 ** 10,
-  m: 2 ** 20,
-  g: 2 ** 30,
-  t: 2 ** 40,
-};
-
 /** Reads a Compose size such as `512m` or `1.5gb` as bytes. `what` names it in errors. */
 export function sizeInBytes(value: unknown, what: string): number | undefined {
   const text = scalarString(value)?.trim().toLowerCase();
   if (text === undefined || text === '' || text === '-1') return undefined;
-  const match = /^(\d+(?:\.\d+)?)\s*([bkmgt]?)(?:i?b)?$/.exec(text);
-  if (!match) throw new AppError('invalid', `${what} is not a size: ${text}`);
-  return Math.round(Number(match[1]) * (byteUnits[match[2] ?? ''] ?? 1));
+  const bytes = parseDockerSize(text);
+  if (bytes === undefined) throw new AppError('invalid', `${what} is not a size: ${text}`);
+  return bytes;
 }
 
 /** One port mapping of a Compose service. */

@@ -2,10 +2,10 @@
 // The syntax of single values in a Podman task's `config` block. Each `…Error` function returns a message for an invalid
 // value, or undefined. Pure.
 
+import { parseDockerSize } from '#base';
 import { quoteConfigValue as quoted } from './config-schema.ts';
 import { dockerImageError } from './docker-values.ts';
 
-const sizeUnits = 'bkmg';
 /** Without `bind`, `remount` and the like, with which the runtime would mount something other than a new tmpfs. */
 const tmpfsOption =
   /^(r[ow]|U|(no)?(exec|tmpcopyup)|nosuid|nodev|noatime|size=\d+[kmgKMG%]?|mode=[0-7]{3,4})$/;
@@ -30,8 +30,7 @@ export function podmanImageError(image: string): string | undefined {
 
 /** Parses a size in Podman's notation, such as `100m`, into bytes. Returns undefined if it is empty or invalid. */
 export function parsePodmanSize(text: string): number | undefined {
-  const [, digits, unit] = /^(\d{1,15})(?:([kmg])?b?)$/.exec(text.trim().toLowerCase()) ?? [];
-  const bytes = Number(digits) * 1024 ** sizeUnits.indexOf(unit ?? 'b');
+  const bytes = /^\d{1,15}[kmg]?b?$/i.test(text.trim()) ? parseDockerSize(text) : undefined;
   return Number.isSafeInteger(bytes) ? bytes : undefined;
 }
 

@@ -20,6 +20,9 @@ test('ANSI colors are parsed, and other escape sequences are dropped', () => {
     plainText(`${esc}]0;title\u0007a${esc}]8;;http://x${esc}\\link${esc}]8;;${esc}\\ ${esc}[2Jb`),
     'alink b',
   );
+  // grep and GCC follow each color with "erase to the end of the line".
+  assert.deepEqual(parseAnsi(`${esc}[31m${esc}[Kx`), [{ text: 'x', style: 'ink-red' }]);
+  assert.deepEqual(parseAnsi(`${esc}[38:5:114mx`), [{ text: 'x', style: 'ink-green' }]);
   assert.equal(plainText('10 %\r50 %\r100 %'), '100 %');
   assert.equal(plainText('a\tb\u0000\u009b'), 'a\tb');
   assert.equal(plainText(`cut ${esc}[3`), 'cut ');

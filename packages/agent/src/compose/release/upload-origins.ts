@@ -1,5 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
-// Tells the nodes which checkouts have the files of a mounted directory, as part of their upload.
+// Tells the nodes which checkouts have the files of a mounted directory, as part of their upload. A checkout is one
+// copy of the project, on one machine. A node deletes a file from a volume only if the uploading checkout should have it.
+//
+// Example: Git tracks `a.conf`, so every checkout has it. `b.conf` is new, so only this one does. If a release from another
+// checkout lacks both, the node deletes only `a.conf`.
 
 import { posix } from 'node:path';
 import { filesId, type PackedEntry, unignoredFiles } from '#images';
@@ -13,25 +17,39 @@ import type { ListedUpload } from './uploads.ts';
 /** Python and macOS leave these in any directory, and make them again. */
 const generatedFile = /\/(__pycache__\/|\.DS_Store$)/;
 
-/** Returns the first uploaded file of a directory that Git ignores, and a part of a tag that changes with any of them. */
+/** Describes the uploaded files of a directory that Git ignores: one example, and a tag that changes with any of them. */
 export async function ignoredPart(
-  [top, ...below]: readonly PackedEntry[],
+  [directory, ...below]: readonly PackedEntry[],
   { paths: [pushed] }: Upload,
   unignored: ReadonlyMap<string, boolean> | undefined,
 ): Promise<{ readonly example: string; readonly tag: string } | undefined> {
-  if (!top || !unignored) return undefined;
-  const known = new Set([...unignored.keys()].map((file) => posix.join(top.path, file, '.').normalize()));
+  if (!directory || !unignored) return undefined;
+  const listedByGit = new Set(
+    [...unignored.keys()].map((file) => posix.join(directory.path, file, '.').normalize()),
+  );
   // Git lists a nested repository without its files.
-  const isKnown = (path: string): boolean =>
-    path !== '.' && (known.has(path) || isKnown(posix.dirname(path)));
+  const isListed = (path: string): boolean =>
+    path !== '.' && (listedByGit.has(path) || isListed(posix.dirname(path)));
   const files = below
     .filter(({ kind, source }) => kind !== 'directory' && !pushed?.emptied?.includes(source))
-    .filter(({ path }) => !isKnown(path.normalize()) && !isPlaceholder(path) && !generatedFile.test(path))
+    .filter(({ path }) => !isListed(path.normalize()) && !isPlaceholder(path) && !generatedFile.test(path))
     .map((entry) => ({ ...entry, uid: 0, gid: 0, mode: 0 }));
   return files[0] && { example: files[0].source, tag: `-ignored.${shortDigest(await filesId(files))}` };
 }
 
-/** Adds the `SeedOrigins` to the upload of a directory. Its tag says which checkouts have all files, or which are ignored. */
+/** Maps files and their parent directories to who has them: `everyCheckout` if Git tracks them, or else this checkout. */
+function originsOfPaths(
+  files: Iterable<readonly [path: string, isTracked: boolean]>,
+  checkout: string,
+): Map<string, string> {
+  const origins = new Map<string, string>();
+  for (const [file, isTracked] of files)
+    for (let path = posix.join(file, '.'); path !== '.'; path = posix.dirname(path))
+      if (isTracked || !origins.has(path)) origins.set(path, isTracked ? everyCheckout : checkout);
+  return origins;
+}
+
+/** Adds a file with the `SeedOrigins` to the upload of a directory that fills a volume. Other uploads stay as they are. */
 export async function withOrigins(
   listed: ListedUpload,
   upload: Upload,
@@ -39,32 +57,31 @@ export async function withOrigins(
 ): Promise<ListedUpload> {
   const { isSeed, isOwnerOnly, holds, checkout } = upload;
   const [pushed] = upload.paths;
-  const [top, ...below] = listed.entries;
-  if (!isSeed || isOwnerOnly || holds === 'data' || !pushed || top?.kind !== 'directory') return listed;
+  const [directory, ...below] = listed.entries;
+  if (!isSeed || isOwnerOnly || holds === 'data' || !pushed || directory?.kind !== 'directory') return listed;
   if (!checkout || isDatabaseDirectory(pushed.source)) return listed;
 
-  const entries = below.map(({ path, kind }) => ({ path: posix.relative(top.path, path), kind }));
+  const entries = below.map(({ path, kind }) => ({ path: posix.relative(directory.path, path), kind }));
   const unignored = await unignoredFiles(pushed.source, env);
-  const known = unignored ?? entries.map(({ path }) => [path, false] as const);
-  const paths = new Map<string, string>();
-  for (const [file, isTracked] of known)
-    for (let path = posix.join(file, '.'); path !== '.'; path = posix.dirname(path))
-      if (isTracked || !paths.has(path)) paths.set(path, isTracked ? everyCheckout : checkout);
+  // Outside of a repository, all files count as untracked.
+  const paths = originsOfPaths(unignored ?? entries.map(({ path }) => [path, false] as const), checkout);
 
   const origins: SeedOrigins = { Checkout: checkout, Paths: Object.fromEntries(paths) };
   const bytes = Buffer.from(JSON.stringify(origins));
   const file = {
-    path: seedOriginsPath(top.path),
+    path: seedOriginsPath(directory.path),
     kind: 'file',
     mode: 0o644,
     sizeBytes: bytes.length,
     bytes,
   } as const;
-  const ofFiles = new Set(
-    entries.filter(({ kind }) => kind !== 'directory').map(({ path }) => paths.get(path)),
-  );
-  const tag = ofFiles.has(undefined)
+
+  // The upload's tag says which checkouts have all of its files, or identifies the ignored ones.
+  const files = entries.filter(({ kind }) => kind !== 'directory');
+  const hasIgnoredFiles = files.some(({ path }) => !paths.has(path));
+  const hasUntrackedFiles = files.some(({ path }) => paths.get(path) === checkout);
+  const tag = hasIgnoredFiles
     ? ((await ignoredPart(listed.entries, upload, unignored))?.tag ?? '')
-    : originTag(ofFiles.has(checkout) ? checkout : everyCheckout);
-  return { ...listed, entries: [...listed.entries, { ...top, ...file }], suffix: tag + listed.suffix };
+    : originTag(hasUntrackedFiles ? checkout : everyCheckout);
+  return { ...listed, entries: [...listed.entries, { ...directory, ...file }], suffix: tag + listed.suffix };
 }

@@ -1,5 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
-// Tells a file that was deleted from a seed from one that the seed only lacks, by where the file came from. Pure.
+// Decides which missing files an upload has deleted. A seed is the upload of a mounted directory that fills a volume, and a
+// checkout is the copy of the project that it comes from. Pure.
+//
+// Example: a seed lacks `a.conf`, which Git tracked, and `b.conf`, an untracked file of another checkout. Only `a.conf`
+// may be deleted from the volume, since this checkout never had `b.conf`.
 
 import type { Job } from '@serai/api';
 import { everyCheckout, type SeedOrigins } from '#model';
@@ -7,20 +11,23 @@ import type { Contents } from './seed-merge.ts';
 
 /** Where the paths that seeding has written came from. */
 interface History {
+  /** For each path, the checkout that has it, or `everyCheckout`. */
   readonly Origins: SeedOrigins['Paths'];
+  /** For each path, the job version that added it. */
   readonly Added: Readonly<Record<string, number>> | null;
   readonly JobCreateIndex: number;
 }
 
 type JobVersion = Pick<Job, 'CreateIndex' | 'Version' | 'Release'>;
 
-const addedBy = ({ Added, JobCreateIndex }: History, job: JobVersion): [string, number][] =>
+/** Returns each path with the job version that added it. The versions of a purged job with the same ID don't count. */
+const addedVersions = ({ Added, JobCreateIndex }: History, job: JobVersion): [string, number][] =>
   JobCreateIndex === job.CreateIndex ? Object.entries(Added ?? {}) : [];
 
-/** Returns the paths from the job versions that a rollback undoes. */
+/** Returns the paths that were added after the version that a rollback restores, or none if the job is no rollback. */
 export function undonePaths(history: History, job: JobVersion): string[] {
   const restored = job.Release?.RestoredVersion ?? job.Version;
-  return addedBy(history, job).flatMap(([path, added]) =>
+  return addedVersions(history, job).flatMap(([path, added]) =>
     added > restored && added < job.Version ? path : [],
   );
 }
@@ -31,7 +38,8 @@ export const checkoutPaths = ({ Origins }: History, origins: SeedOrigins | undef
     origins && [everyCheckout, origins.Checkout].includes(origin) ? path : [],
   );
 
-interface Delivery {
+interface Seeding {
+  /** The files that earlier seeds have written to the volume. */
   readonly own: Contents;
   readonly seed: Contents;
   readonly origins: SeedOrigins | undefined;
@@ -40,18 +48,18 @@ interface Delivery {
   readonly job: JobVersion;
 }
 
-/** Returns the history of a volume that gets a seed. */
+/** Returns a volume's history after it gets a seed. Files that the seed lacks but that stay keep their origin. */
 export function nextHistory(
   before: History,
-  { own, seed, origins, abandoned, job }: Delivery,
+  { own: seeded, seed, origins, abandoned, job }: Seeding,
 ): Omit<History, 'JobCreateIndex'> {
-  const lacked = Object.entries(before.Origins ?? {}).filter(
-    ([path]) => own.has(path) && !seed.has(path) && !abandoned.has(path),
+  const keptOrigins = Object.entries(before.Origins ?? {}).filter(
+    ([path]) => seeded.has(path) && !seed.has(path) && !abandoned.has(path),
   );
-  const earlier = addedBy(before, job).filter(([path]) => own.has(path));
-  const added = [...seed.keys()].filter((path) => !own.has(path)).map((path) => [path, job.Version]);
+  const addedEarlier = addedVersions(before, job).filter(([path]) => seeded.has(path));
+  const addedNow = [...seed.keys()].filter((path) => !seeded.has(path)).map((path) => [path, job.Version]);
   return {
-    Origins: { ...Object.fromEntries(lacked), ...origins?.Paths },
-    Added: Object.fromEntries([...earlier, ...added]),
+    Origins: { ...Object.fromEntries(keptOrigins), ...origins?.Paths },
+    Added: Object.fromEntries([...addedEarlier, ...addedNow]),
   };
 }

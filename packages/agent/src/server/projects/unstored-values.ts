@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
-// Until a project has recorded its files, it may run with values that it doesn't store by name. Nothing says whether a
-// text was such a value or a default, so it can't complete a release, and a default must not replace it. Pure.
+// Keeps a default from replacing a value that an older release used but didn't store by name. This applies until a project
+// has recorded its files. Nothing says whether such a value came from `.env` or was the default itself. Pure.
+//
+// Example: the project runs `app:${TAG:-latest}` as `app:2`. A release from a machine without `TAG` would switch to
+// `app:latest`, so it is rejected.
 
 import type { Job, ReleaseOptions } from '@serai/api';
 import { AppError } from '#base';
@@ -17,14 +20,15 @@ interface Release {
   readonly options: ReleaseOptions;
 }
 
-/** @throws AppError `invalid` if the default of a name that a release lacks could replace another text */
+/** @throws AppError `invalid` if a release changes something that may depend on a variable for which it has no value */
 export function checkNoValueFallsToDefault(project: ProjectRow | undefined, release: Release): void {
   const { next, options } = release;
   const inputs = currentRelease(project)?.Inputs;
-  if (!inputs || inputs.Files || !options.Files) return;
-  const known = Object.keys({ ...options.Values, ...options.ClusterValues });
+  const isFirstToRecordFiles = inputs && !inputs.Files && options.Files;
+  if (!isFirstToRecordFiles) return;
+  const provided = Object.keys({ ...options.Values, ...options.ClusterValues });
   const lost = [...new Set([...changedInItems(release), ...changedInJob(release)])].filter(
-    (name) => inputs.Variables.includes(name) && !known.includes(name),
+    (name) => inputs.Variables.includes(name) && !provided.includes(name),
   );
   if (lost.length > 0)
     throw new AppError(
@@ -33,15 +37,17 @@ export function checkNoValueFallsToDefault(project: ProjectRow | undefined, rele
     );
 }
 
+/** Returns the variables whose text in a stored value, such as a service's environment, differs from what runs. */
 const changedInItems = ({ items, values }: Release): string[] =>
   [...items].flatMap(([item, key]) => {
-    const live = spanTexts(values.filled(values.keyOf(item)));
-    return [...spanTexts(values.filled(key))].flatMap(([name, text]) =>
-      (live.get(name) ?? text) !== text ? name : [],
+    const running = spanTexts(values.filled(values.keyOf(item)));
+    const released = spanTexts(values.filled(key));
+    return [...released.keys()].filter(
+      (name) => running.has(name) && running.get(name) !== released.get(name),
     );
   });
 
-/** The job doesn't say where it has a name, so any changed setting may come from any of them. */
+/** Returns the variables that may have changed the job itself. It doesn't say where it uses which, so all are suspects. */
 function changedInJob({ current, next, options }: Release): readonly string[] {
   const { FixedVariables, BuildVariables, FixedCounts, UsedNames } = options;
   const { hasNewSettings, hasNewImages } = publicChanges(current, next);
@@ -49,6 +55,8 @@ function changedInJob({ current, next, options }: Release): readonly string[] {
     const before = findTaskGroup(current, name);
     return before && (before.StoppedCount ?? before.Count) !== findTaskGroup(next, name)?.Count;
   });
-  const names = hasNewSettings || isScaled ? FixedVariables : hasNewImages ? BuildVariables : [];
-  return (names ?? []).filter((name) => UsedNames?.includes(name) ?? true);
+  // A release of only some services lists the variables that those use.
+  const isUsed = (name: string): boolean => UsedNames?.includes(name) ?? true;
+  if (hasNewSettings || isScaled) return (FixedVariables ?? []).filter(isUsed);
+  return hasNewImages ? (BuildVariables ?? []).filter(isUsed) : [];
 }

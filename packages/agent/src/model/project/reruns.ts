@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // Which finished services a change of a Compose project runs again: never one that the command has not selected. Pure.
+//
+// Example: `import` has exited with 0, and its definition has changed since. `compose up web` stores it as stopped, and
+// only a command that selects `import` runs it again.
 
 import type { Allocation, Job, TaskGroup } from '@serai/api';
 import { findTaskGroup, isTerminal } from '../alloc.ts';
@@ -36,26 +39,37 @@ export function finishedGroups(
   });
 }
 
-/** Returns the next version with the finished services stopped that it would run again, unless the request selects them. */
-export function withoutReruns(job: Job, { current, allocs, optional }: Before, request: ScopeRequest): Job {
-  const isSelected = ({ Name, Count }: TaskGroup): boolean => {
-    if (request.kind === 'release') return !request.kept.includes(Name);
-    if (optional?.includes(Name) === false) return true;
-    const isRestarted = (groupRelease(job, Name)?.RecreateVersion ?? 0) > current.Version;
-    return request.kind === 'change' && (isRestarted || Count !== findTaskGroup(current, Name)?.Count);
-  };
-  const wouldRun = ({ Name }: TaskGroup): boolean =>
-    current.Stop || !findTaskGroup(current, Name)?.Count || tasksUpdated(job, current, Name);
-  const hasRunToEnd = ({ Name }: TaskGroup): boolean => {
-    const own = allocs.filter(({ TaskGroup }) => TaskGroup === Name);
-    return (
-      own.every(isTerminal) &&
-      own.some(({ TaskStates }) => Object.values(TaskStates ?? {}).some(exitedByItself))
-    );
-  };
+/** Whether a command selects a service of the next version `job`. */
+function isSelected(
+  job: Job,
+  { current, optional }: Before,
+  request: ScopeRequest,
+  group: TaskGroup,
+): boolean {
+  if (request.kind === 'release') return !request.kept.includes(group.Name);
+  const hasNoProfile = optional?.includes(group.Name) === false;
+  if (hasNoProfile) return true;
+  if (request.kind === 'rollback') return false;
+  const isRestarted = (groupRelease(job, group.Name)?.RecreateVersion ?? 0) > current.Version;
+  const isScaled = group.Count !== findTaskGroup(current, group.Name)?.Count;
+  return isRestarted || isScaled;
+}
 
-  const held = (job.TaskGroups ?? [])
-    .filter((group) => group.Count > 0 && mayFinish(group) && !runsOnce(group))
-    .filter((group) => !isSelected(group) && wouldRun(group) && hasRunToEnd(group));
-  return held.length === 0 ? job : withStops(job, (group) => held.includes(group) || isStoppedGroup(group));
+/** Whether the next version `job` would start a service again that has exited by itself. */
+function wouldRunAgain(job: Job, { current, allocs }: Before, group: TaskGroup): boolean {
+  if (group.Count <= 0 || !mayFinish(group) || runsOnce(group)) return false;
+  const own = allocs.filter(({ TaskGroup }) => TaskGroup === group.Name);
+  const hasExited = own.some(({ TaskStates }) => Object.values(TaskStates ?? {}).some(exitedByItself));
+  if (!hasExited || !own.every(isTerminal)) return false;
+  const wasStopped = current.Stop || !findTaskGroup(current, group.Name)?.Count;
+  return wasStopped || tasksUpdated(job, current, group.Name);
+}
+
+/** Returns the next version with the finished services stopped that it would run again, unless the request selects them. */
+export function withoutReruns(job: Job, before: Before, request: ScopeRequest): Job {
+  const unwanted = (job.TaskGroups ?? []).filter(
+    (group) => !isSelected(job, before, request, group) && wouldRunAgain(job, before, group),
+  );
+  if (unwanted.length === 0) return job;
+  return withStops(job, (group) => unwanted.includes(group) || isStoppedGroup(group));
 }

@@ -7,12 +7,14 @@ import type { GitSourceRow } from '../tables/apply-rows.ts';
 import { gitOverride } from './git-commits.ts';
 import { ingressSettingsRow } from './ingress.ts';
 
-/** Returns the commit whose problem a source has. An earlier failure counts until a later commit has a result. */
+/** Whether a commit has failed, is blocked, or is queued with a reason why it can't be released yet. */
+const hasProblem = ({ State, Reason }: GitCommit): boolean =>
+  State === 'failed' || State === 'blocked' || (State === 'queued' && Reason !== '');
+
+/** Returns a source's newest commit with a problem, unless a later one has been released. */
 export function troubledCommit({ Commits }: GitSourceRow): GitCommit | undefined {
-  const decided = Commits?.find(({ State, Reason }) =>
-    State === 'queued' ? Reason !== '' : ['released', 'failed', 'blocked'].includes(State),
-  );
-  return decided?.State === 'released' ? undefined : decided;
+  const newest = Commits?.find((commit) => commit.State === 'released' || hasProblem(commit));
+  return newest?.State === 'released' ? undefined : newest;
 }
 
 /** Returns the command that releases a source's commit despite its losses. */
@@ -34,6 +36,16 @@ export function gitWebhookUrl(state: StateReader, name: string): string {
   return WebhookHost ? `https://${WebhookHost}${gitHookPath}/${name}` : '';
 }
 
+/** Describes a commit's problem, with the command that resolves it, if there is one. */
+function problemOf(source: GitSourceRow, commit: GitCommit): Pick<GitSource, 'Error' | 'FailingSince'> {
+  const command = unblockCommand(source, commit);
+  const advice = command ? `\nTo continue: ${command}` : '';
+  return {
+    Error: `commit ${commit.Commit.slice(0, 12)}: ${commit.Reason}${advice}`,
+    FailingSince: commit.State === 'queued' ? commit.Fetched : commit.Ended,
+  };
+}
+
 /** Returns a source without its credentials. For a Compose project, `Error` and `Held` come from its commits. */
 export function gitSourceView(state: StateReader, row: GitSourceRow, withLogs = false): GitSource {
   const { Sealed: _sealed, KnownRelease: _known, ...stored } = row;
@@ -41,9 +53,10 @@ export function gitSourceView(state: StateReader, row: GitSourceRow, withLogs = 
   const [newest] = row.Commits ?? [];
   if (!newest) return source;
 
-  const override = newest.State === 'released' ? gitOverride(state, row) : undefined;
+  // What someone has done to the project by hand, and the next release would undo.
+  const manualChange = newest.State === 'released' ? gitOverride(state, row) : undefined;
+  // An error of the source itself, such as a failed fetch, takes precedence over those of its commits.
   const troubled = row.Error === '' ? troubledCommit(row) : undefined;
-  const command = troubled && unblockCommand(row, troubled);
   return {
     ...source,
     Commits: (row.Commits ?? []).map((each) => ({
@@ -51,10 +64,7 @@ export function gitSourceView(state: StateReader, row: GitSourceRow, withLogs = 
       Reason: (each.State === 'queued' && row.Error) || each.Reason,
       Log: withLogs ? each.Log : '',
     })),
-    Held: override ? [`${override}. To release the commit again: ${acceptCommand(row, newest)}`] : [],
-    ...(troubled && {
-      Error: `commit ${troubled.Commit.slice(0, 12)}: ${troubled.Reason}${command ? `\nTo continue: ${command}` : ''}`,
-      FailingSince: troubled.State === 'queued' ? troubled.Fetched : troubled.Ended,
-    }),
+    Held: manualChange ? [`${manualChange}. To release the commit again: ${acceptCommand(row, newest)}`] : [],
+    ...(troubled && problemOf(row, troubled)),
   };
 }

@@ -4,7 +4,7 @@
 // replicated   an instance whose copy is empty or outdated is not placed until it can't take the lead with that copy
 // relocated    after a move or restore, only the node that now has the volume is allowed, and none while that is under way
 // backed up    a single instance stays on the node of its Docker volume, since Docker would create an empty one elsewhere
-// written      without a backup too, and likewise for a dynamic host volume, until that node is removed
+// written      a single instance stays where it last wrote to a Docker or dynamic host volume, until that node is removed
 //
 // Example: `db` has moved from node a to node b. Node a keeps its old copy under the same name, but is refused with
 // "volume db is on another node".
@@ -77,9 +77,9 @@ function locationCheck(state: LocationState, user: VolumeUser, use: VolumeUse): 
 
   const backedUp = awaitedDockerVolume(state, user, use);
   if (!backedUp) {
-    const home = lastWriter(state, user, use)?.NodeID;
-    if (home === undefined) return undefined;
-    return ({ ID }) => (ID === home ? undefined : volumeRefusal(use.name, 'elsewhere'));
+    const writtenOn = lastWriter(state, user, use)?.NodeID;
+    if (writtenOn === undefined) return undefined;
+    return ({ ID }) => (ID === writtenOn ? undefined : volumeRefusal(use.name, 'elsewhere'));
   }
   // A machine that was removed and has joined again has a new ID.
   const hasVolume = ({ ID, Name }: Node): boolean =>

@@ -340,7 +340,7 @@ const tables: Readonly<Record<string, Examples>> = {
     ],
     ['csvdecode("a,b\\r\\n\\"x,y\\",\\"q\\"\\"r\\"\\r\\n")', [{ a: 'x,y', b: 'q"r' }]],
     ['csvdecode("a\\n\\"two\\nlines\\"")', [{ a: 'two\nlines' }]],
-    ['csvdecode("a,b\\n1")', /record 2 has 1 field/],
+    ['csvdecode("a,b\\n1")', /line 2: the number of fields differs from the header/],
     ['csvdecode("a,a\\n")', /duplicate column/],
     ['csvdecode("")', /missing header/],
     ['csvdecode("a\\n\\"x")', /never closed/],
@@ -512,7 +512,7 @@ test('file functions use the provided file access', () => {
   assert.throws(() => evaluateText('file("none")', { files }), /no file exists at none/);
   assert.throws(
     () => evaluateText('file("binary")', { files }),
-    /not valid UTF-8: .*0xFF.*use the filebase64 function/,
+    /contents of binary are not valid UTF-8: .*line 1.*use the filebase64 function/,
   );
 });
 

@@ -6,7 +6,7 @@
 
 import { spawnSync } from 'node:child_process';
 import { existsSync, lstatSync, readdirSync, readFileSync, realpathSync } from 'node:fs';
-import { cp, mkdir, mkdtemp, readdir, rename, rm, stat, writeFile } from 'node:fs/promises';
+import { cp, mkdir, mkdtemp, readdir, rename, rm, stat, utimes, writeFile } from 'node:fs/promises';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
@@ -130,6 +130,7 @@ function builtinValue(path, name) {
 }
 
 async function bundle(outdir) {
+  const startedAt = new Date();
   const lazy = new Set();
   const options = {
     outdir,
@@ -197,6 +198,8 @@ async function bundle(outdir) {
     join(outdir, 'build.json'),
     JSON.stringify({ version: versionOf(root), ...commitOf(root) }),
   );
+  // Tests build again if a source has changed since this time.
+  await utimes(join(outdir, 'build.json'), startedAt, startedAt);
 
   const native = join(root, 'packages/agent/src/supervisor/native');
   if (existsSync(native)) await cp(native, join(outdir, 'native'), { recursive: true });

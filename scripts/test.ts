@@ -11,6 +11,7 @@ import { pipeline } from 'node:stream/promises';
 import { run } from 'node:test';
 import { lcov, spec, type TestEvent } from 'node:test/reporters';
 import { parseArgs } from 'node:util';
+import { isBundleCurrent } from './test/bundle-age.ts';
 import { coverageTable } from './test/coverage.ts';
 import { writeEntry } from './test/entries.ts';
 import { trackLeftovers } from './test/leftovers.ts';
@@ -185,8 +186,8 @@ if (unmatched !== undefined) fail(`no test file matches ${unmatched}`);
 
 if (options.system && options.install) await installPrograms();
 // End-to-end tests run the bundle, which must not be older than the sources.
-if (selected.some(({ phase }) => phase.runsBundle) && !(await runScript('scripts/bundle.mjs')))
-  process.exit(1);
+const needsBuild = selected.some(({ phase }) => phase.runsBundle) && !isBundleCurrent();
+if (needsBuild && !(await runScript('scripts/bundle.mjs'))) process.exit(1);
 
 const removeLeftovers = trackLeftovers();
 const { totals } = progress;

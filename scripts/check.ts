@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 // Checks types, lint, formatting and unused code in the whole tree, and prints only problems. Type checks are incremental.
+// `npm test` passes --quick, which leaves the search for unused code to test/arch/unused-code.test.ts.
 
 import { spawnSync } from 'node:child_process';
 import { dirname, join } from 'node:path';
@@ -36,8 +37,11 @@ if (biome.status !== 0) {
   failed += 1;
   console.error('failed: biome check (npm run fix fixes most of it)');
 }
-const knip = spawnSync(join(bin, 'knip'), ['--no-progress'], { cwd: root, stdio: 'inherit' });
-if (knip.status !== 0) {
+const isQuick = process.argv.includes('--quick');
+if (
+  !isQuick &&
+  spawnSync(join(bin, 'knip'), ['--no-progress'], { cwd: root, stdio: 'inherit' }).status !== 0
+) {
   failed += 1;
   console.error('failed: knip (remove what is unused, or list a new entry point in knip.json)');
 }

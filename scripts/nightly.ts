@@ -7,13 +7,14 @@ import { dirname } from 'node:path';
 import { parseArgs } from 'node:util';
 import { isAccepted, resultsTable, type StepResult, selectSteps } from './nightly/results.ts';
 import { runSteps, storedResult } from './nightly/run.ts';
-import { allSteps } from './nightly/steps.ts';
+import { allSteps, nightlySteps, weeklySteps } from './nightly/steps.ts';
 
 const directory = '.cache/nightly';
 const usage = `Usage: npm run nightly -- [options]
 
+  --weekly      take the weekly steps instead: the long variants of tests, mutation and new seeds
   --list        run nothing, and show the steps with their results in ${directory}
-  --only ID,ID  run only these steps, in this order
+  --only ID,ID  run only these nightly or weekly steps, in this order
   --resume      leave out the steps that have passed, at whichever commit
   --shard 2/4   run the second of four parts`;
 
@@ -25,9 +26,10 @@ function readOptions(): { ids: string[]; list?: boolean; resume?: boolean; help?
   const text = { type: 'string' } as const;
   try {
     const { values } = parseArgs({
-      options: { list: flag, only: text, resume: flag, shard: text, help: flag },
+      options: { weekly: flag, list: flag, only: text, resume: flag, shard: text, help: flag },
     });
-    const known = steps.map(({ id }) => id);
+    const scheduled = values.weekly ? weeklySteps() : nightlySteps;
+    const known = (values.only === undefined ? scheduled : steps).map(({ id }) => id);
     return { ...values, ids: selectSteps(known, values) };
   } catch (error) {
     console.error(`${(error as Error).message}\n\n${usage}`);

@@ -18,6 +18,7 @@ import { trackLeftovers } from './test/leftovers.ts';
 import { batches, filesByPhase, longFiles, type Phase, phaseNames, selects } from './test/phases.ts';
 import { type Job, runJobs } from './test/pool.ts';
 import { Progress } from './test/progress.ts';
+import { weeklyFiles } from './test/weekly-files.ts';
 
 // No test may depend on how full this machine's disk is.
 process.env['SERAI_TEST_NO_DISK_ALERTS'] = '1';
@@ -79,14 +80,19 @@ const progress = new Progress();
 const isVerbose = options.verbose || paths.length > 0 || namePatterns !== undefined || options.coverage;
 
 /** Runs a script as one test, and prints its output if it fails. */
-function runScript(script: string): Promise<boolean> {
+function runScript(script: string, ...args: readonly string[]): Promise<boolean> {
   return new Promise((done) => {
-    execFile(process.execPath, [script], { maxBuffer: Number.POSITIVE_INFINITY }, (error, stdout, stderr) => {
-      if (error)
-        console.log(progress.fail(script, `exited with ${error.signal ?? error.code}\n${stdout}${stderr}`));
-      else progress.pass();
-      done(!error);
-    });
+    execFile(
+      process.execPath,
+      [script, ...args],
+      { maxBuffer: Number.POSITIVE_INFINITY },
+      (error, stdout, stderr) => {
+        if (error)
+          console.log(progress.fail(script, `exited with ${error.signal ?? error.code}\n${stdout}${stderr}`));
+        else progress.pass();
+        done(!error);
+      },
+    );
   });
 }
 
@@ -174,12 +180,14 @@ function fail(message: string): never {
 const unknownPhase = options.phase?.find((name) => !phaseNames.includes(name));
 if (unknownPhase !== undefined) fail(`there is no phase "${unknownPhase}"`);
 const suite = options.system ? 'system' : 'quick';
+/** A weekly file also runs if an argument selects it. */
+const isSelected = (file: string): boolean =>
+  paths.length > 0
+    ? paths.some((path) => selects(path, file))
+    : process.env['SERAI_TEST_FULL'] === '1' || !weeklyFiles.includes(file);
 const selected = filesByPhase()
   .filter(({ phase }) => options.phase?.includes(phase.name) ?? (paths.length > 0 || phase.suite === suite))
-  .map(({ phase, files }) => ({
-    phase,
-    files: files.filter((file) => paths.length === 0 || paths.some((path) => selects(path, file))),
-  }))
+  .map(({ phase, files }) => ({ phase, files: files.filter(isSelected) }))
   .filter(({ files }) => files.length > 0);
 const unmatched = paths.find((path) => !selected.some(({ files }) => files.some((f) => selects(path, f))));
 if (unmatched !== undefined) fail(`no test file matches ${unmatched}`);
@@ -207,7 +215,7 @@ const jobs: Job[] = [];
 if (suite === 'quick' && paths.length === 0 && !namePatterns && !options.phase)
   jobs.push({
     kind: 'compute',
-    run: () => progress.job('types, lint and format', () => runScript('scripts/check.ts')),
+    run: () => progress.job('types, lint and format', () => runScript('scripts/check.ts', '--quick')),
   });
 if (options.coverage) {
   for (const [phase, own] of Map.groupBy(processes, ({ phase }) => phase))

@@ -16,6 +16,22 @@ concurrency:
 
 jobs:
   test:
+    strategy:
+      fail-fast: false
+      matrix:
+        # `npm test`, and each phase of `npm run test:system`.
+        phase:
+          - quick
+          - hosts
+          - several machines
+          - end to end
+          - integration
+          - tooling
+          - simulation
+          - exhaustive
+          - server and commands
+          - conformance
+          - fuzz
     runs-on: ubuntu-latest
     timeout-minutes: 60
     container:
@@ -38,6 +54,8 @@ jobs:
           cache-dependency-path: scripts/package/**/go.sum
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: bash .ci/run
+        env:
+          SERAI_CI_PHASE: ${{ matrix.phase }}
 
   docs:
     runs-on: ubuntu-latest

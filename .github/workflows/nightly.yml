@@ -5,12 +5,21 @@ on:
     # GitHub may delay or drop runs that are due at the start of an hour.
     - cron: "23 1 * * *"
   workflow_dispatch:
+  # weekly.yml runs the other steps with the same jobs.
+  workflow_call:
+    inputs:
+      options:
+        type: string
+        required: true
 
 permissions:
   contents: read
 
 concurrency:
   group: ${{ github.workflow }}-${{ github.ref }}
+
+env:
+  OPTIONS: ${{ inputs.options }}
 
 jobs:
   test:
@@ -37,7 +46,7 @@ jobs:
           cache-dependency-path: scripts/package/**/go.sum
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: npm ci
-      - run: env -u GITHUB_STEP_SUMMARY npm run nightly -- --shard ${{ matrix.shard }}/${{ strategy.job-total }}
+      - run: env -u GITHUB_STEP_SUMMARY npm run nightly -- $OPTIONS --shard ${{ matrix.shard }}/${{ strategy.job-total }}
         # Leaves time for the upload.
         timeout-minutes: 340
       - run: find /tmp -maxdepth 1 -name 'serai-month-logs-*' -exec cp -r {} .cache/nightly \;
@@ -65,4 +74,4 @@ jobs:
           pattern: nightly-*
           merge-multiple: true
           path: .cache/nightly
-      - run: npm run nightly -- --list
+      - run: npm run nightly -- $OPTIONS --list

@@ -18,7 +18,7 @@ const sweeps: Readonly<Record<string, number>> = {
 };
 
 /** The other phases run the bundle, which a load hook can't change, read the source as text, or take too long. */
-const phases = ['unit', 'integration', 'conformance', 'exhaustive'];
+const phases = ['unit', 'server and commands', 'integration', 'conformance', 'exhaustive'];
 
 /** Returns the test files that can notice a mutant. */
 export const candidateTests = (): Sources =>

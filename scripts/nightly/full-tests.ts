@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Finds the test files that do more with SERAI_TEST_FULL=1. CI already runs all of the others. Pure.
+// Finds the test files that do more with SERAI_TEST_FULL=1. Pure.
 
 import { dirname, join } from 'node:path';
 

@@ -27,7 +27,8 @@ export function selectSteps(
 ): string[] {
   const named = [...new Set(only?.split(',') ?? ids)];
   const unknown = named.find((id) => !ids.includes(id));
-  if (unknown !== undefined) throw new Error(`there is no step "${unknown}": --list shows all`);
+  if (unknown !== undefined)
+    throw new Error(`there is no step "${unknown}": --list and --list --weekly show all`);
   const [, own = 0, count = 0] = /^(\d+)\/(\d+)$/.exec(shard)?.map(Number) ?? [];
   if (own < 1 || own > count) throw new Error(`--shard ${shard}: expected a part such as 2/4`);
   return named.filter((_, index) => index % count === own - 1);

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: MPL-2.0
-// The steps of `npm run nightly`. Those that decide its result use fixed seeds, and the others explore new ones.
+// The steps of `npm run nightly`: a few that run every night, and many that run weekly. Only exploring steps use new seeds.
 
 import { randomInt } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
 import { filesByPhase } from '../test/phases.ts';
 import { suites } from '../test/suites.ts';
+import { weeklyFiles } from '../test/weekly-files.ts';
 import { hasFullVariant } from './full-tests.ts';
 
 export interface Step {
@@ -41,14 +42,9 @@ const conformance: readonly Step[] = suites
     },
   }));
 
-const listed: readonly Step[] = [
-  { id: 'regex', args: [`${tests}/fuzz/regex-growth.ts`] },
-  { id: 'wine', args: ['--test', `${tests}/portable/wine.ts`] },
-  { id: 'consul', args: ['--test', `${machines}/consul-guide.ts`, `${machines}/consul-servers.ts`] },
-  { id: 'nomad', args: ['--test', `${machines}/mixed.ts`] },
-  { id: 'fuzz', args: [...fuzz, '1'] },
+/** The steps of every night, all of which must pass. */
+export const nightlySteps: readonly Step[] = [
   ...conformance,
-  { id: 'tls', args: ['scripts/run-suite.ts', 'scenario', 'tls'] },
   {
     id: 'packages',
     args: ['scripts/test.ts', `${machines}/packages.test.ts`],
@@ -59,12 +55,21 @@ const listed: readonly Step[] = [
   { id: 'database-failover', args: [...database, 'backup,update,drain,cut,partition,standby'] },
   { id: 'database-recovery', args: [...database, 'blackout,volume,replace,restore'] },
   { id: 'vm', args: ['--test', `${tests}/hosts/vm-scenarios.ts`] },
+  { id: 'sim', args: [...simulation, '1001', '--seeds', '200'] },
+  { id: 'sim-projects', args: [...simulation, '1001', '--seeds', '500', '--projects'] },
+];
+
+const listedWeekly: readonly Step[] = [
+  { id: 'regex', args: [`${tests}/fuzz/regex-growth.ts`] },
+  { id: 'wine', args: ['--test', `${tests}/portable/wine.ts`] },
+  { id: 'consul', args: ['--test', `${machines}/consul-guide.ts`, `${machines}/consul-servers.ts`] },
+  { id: 'nomad', args: ['--test', `${machines}/mixed.ts`] },
+  { id: 'fuzz', args: [...fuzz, '1'] },
+  { id: 'tls', args: ['scripts/run-suite.ts', 'scenario', 'tls'] },
   { id: 'arm64', args: ['--test', `${tests}/hosts/arm64.ts`] },
   { id: 'mutate-permissions', args: ['scripts/mutate.ts', '--only', '^permission '] },
   { id: 'mutate-checks', args: ['scripts/mutate.ts', '--only', '^(?!permission |limit )'] },
   { id: 'mutate-limits', args: ['scripts/mutate.ts', '--only', '^limit '] },
-  { id: 'sim', args: [...simulation, '1001', '--seeds', '200'] },
-  { id: 'sim-projects', args: [...simulation, '1001', '--seeds', '500', '--projects'] },
   { id: 'month-week', args: [...month, 'week'] },
   { id: 'month-jobs', args: [...month, 'jobs', '--seed', '1'] },
   { id: 'month-store', args: [...month, 'store', '--seed', '1', '--size', '10'] },
@@ -87,15 +92,17 @@ function fullTestSteps(): Step[] {
     texts.set(file, text);
     return text;
   };
-  const isListed = (file: string): boolean => listed.some(({ args }) => args.includes(file));
+  const isListed = (file: string): boolean => nightlySteps.some(({ args }) => args.includes(file));
   return filesByPhase()
-    .filter(({ phase }) => phase.name !== 'architecture')
+    .filter(({ phase }) => !['architecture', 'tooling'].includes(phase.name))
     .flatMap(({ phase, files }) => {
       const idOf = (file: string): string =>
         phase.filesPerProcess === 1
           ? `${basename(dirname(file))}-${basename(file, '.test.ts')}`
-          : `${phase.name}-tests`;
-      const longer = files.filter((file) => !isListed(file) && hasFullVariant(file, textOf));
+          : `${phase.name.replaceAll(' ', '-')}-tests`;
+      const longer = files.filter(
+        (file) => !isListed(file) && (weeklyFiles.includes(file) || hasFullVariant(file, textOf)),
+      );
       return [...Map.groupBy(longer, idOf)].map(([id, own]) => ({
         id,
         args: ['scripts/test.ts', ...own],
@@ -104,5 +111,7 @@ function fullTestSteps(): Step[] {
     });
 }
 
-/** Returns all steps, roughly the shortest first. The working directory must be the repository's root. */
-export const allSteps = (): Step[] => [...fullTestSteps().reverse(), ...listed];
+/** Returns the weekly steps, roughly the shortest first. The working directory must be the repository's root. */
+export const weeklySteps = (): Step[] => [...fullTestSteps().reverse(), ...listedWeekly];
+
+export const allSteps = (): Step[] => [...nightlySteps, ...weeklySteps()];

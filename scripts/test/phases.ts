@@ -23,22 +23,31 @@ const tests = 'packages/agent/test';
 
 /** These files take minutes. They start first, in this order, so that none runs alone at the end. */
 export const longFiles: readonly string[] = [
-  'e2e/web-ui',
-  'hosts/systemd',
-  'e2e/machines/tutorial',
-  'e2e/machines/month',
-  'e2e/machines/year',
-  'e2e/machines/packages',
-  'e2e/compose-migration',
-  'e2e/replay',
-  'e2e/up',
   'hosts/machines',
+  'e2e/machines/upgrade',
+  'e2e/machines/tutorial',
+  'e2e/up',
+  'e2e/machines/database',
+  'hosts/systemd',
+  'e2e/replay',
+  'e2e/web-ui',
+  'e2e/machines/stored-machines',
+  'e2e/compose-commands',
+  'integration/backup/recipes',
+  'e2e/machines/mesh',
+  'e2e/compose-migration',
+  'e2e/backups',
+  'e2e/compose',
+  'e2e/compose-keys',
+  'e2e/compose-ui',
+  'integration/mesh/interception',
+  'e2e/stolen-server',
   'conformance/operations/interruptions',
   'conformance/backup/backups',
 ].map((name) => `${tests}/${name}.test.ts`);
 
 /** The phases in the order in which they start. A file belongs to the first phase that lists it. */
-const phases: readonly Phase[] = [
+export const phases: readonly Phase[] = [
   {
     name: 'first job',
     globs: [`${tests}/e2e/first-job.test.ts`],
@@ -85,6 +94,15 @@ const phases: readonly Phase[] = [
     runsBundle: true,
   },
   {
+    name: 'tooling',
+    globs: [
+      `${tests}/arch/{month-model,month-runner,mutants,nightly,suites,test-runner,unused-code}.test.ts`,
+    ],
+    kind: 'compute',
+    filesPerProcess: 20,
+    suite: 'system',
+  },
+  {
     name: 'architecture',
     globs: [`${tests}/arch/**/*.test.ts`],
     kind: 'compute',
@@ -106,10 +124,18 @@ const phases: readonly Phase[] = [
     suite: 'system',
   },
   {
+    // Many of these start a whole server in memory, which makes them too slow for `npm test`.
+    name: 'server and commands',
+    globs: ['packages/agent/src/{server,cli}/**/*.test.ts', `${tests}/golden/cli/*.test.ts`],
+    kind: 'compute',
+    filesPerProcess: 120,
+    suite: 'system',
+  },
+  {
     name: 'unit',
     // The slowest first, so that both cores are busy until the end.
     globs: [
-      'packages/agent/src/{server,state}/**/*.test.ts',
+      'packages/agent/src/state/**/*.test.ts',
       `${tests}/golden/**/*.test.ts`,
       'packages/*/src/**/*.test.ts',
     ],
@@ -122,7 +148,7 @@ const phases: readonly Phase[] = [
     globs: [`${tests}/conformance/**/*.test.ts`],
     kind: 'compute',
     filesPerProcess: 15,
-    suite: 'quick',
+    suite: 'system',
   },
   {
     name: 'fuzz',

@@ -14,7 +14,8 @@ import {
   selectSteps,
 } from '../../../../scripts/nightly/results.ts';
 import { runSteps, storedResult } from '../../../../scripts/nightly/run.ts';
-import { allSteps } from '../../../../scripts/nightly/steps.ts';
+import { allSteps, nightlySteps, weeklySteps } from '../../../../scripts/nightly/steps.ts';
+import { coveringFiles, weeklyFiles } from '../../../../scripts/test/weekly-files.ts';
 
 test('steps have unique IDs and existing files, and leave out what CI runs in the same way', () => {
   const steps = allSteps();
@@ -26,6 +27,17 @@ test('steps have unique IDs and existing files, and leave out what CI runs in th
   for (const word of steps.flatMap(({ args }) => args))
     assert.ok(!word.endsWith('.ts') || existsSync(word), word);
   assert.deepEqual([ids.includes('e2e-compose'), ids.includes('e2e-first-job')], [true, false]);
+});
+
+test('each file that CI leaves out has a weekly step, and the tests that cover it stay in CI', () => {
+  const scheduled = weeklySteps().flatMap(({ args, env }) => (env?.['SERAI_TEST_FULL'] ? args : []));
+  for (const file of weeklyFiles) assert.ok(scheduled.includes(file), file);
+  for (const file of coveringFiles) assert.ok(existsSync(file) && !weeklyFiles.includes(file), file);
+});
+
+test('a night depends on few steps, none of which explores', () => {
+  assert.ok(nightlySteps.length <= 22, String(nightlySteps.length));
+  assert.ok(nightlySteps.every(({ explores }) => !explores));
 });
 
 test('only exploring steps use new seeds', () => {

@@ -7,12 +7,19 @@ import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { parse } from 'yaml';
+import { phases } from '../../../../scripts/test/phases.ts';
 import { peerProgram } from '../e2e/stage/peers.ts';
 
 interface Workflow {
   jobs: Record<
     string,
-    { needs?: string[]; if?: string; uses?: string; steps?: { uses?: string; run?: string }[] }
+    {
+      strategy?: { matrix: { phase?: string[] } };
+      needs?: string[];
+      if?: string;
+      uses?: string;
+      steps?: { uses?: string; run?: string }[];
+    }
   >;
 }
 interface Dependabot {
@@ -42,6 +49,14 @@ test('a release is published only after CI has passed on its commit', () => {
   assert.ok(publish?.needs?.includes('test'));
   assert.equal(publish?.if, undefined);
   assert.ok(read(tests?.uses ?? '').jobs['test']?.steps?.some(({ run }) => run === 'bash .ci/run'));
+});
+
+test('CI has a job for `npm test`, and one for each other phase', () => {
+  const system = phases.filter(({ suite }) => suite === 'system').map(({ name }) => name);
+  assert.deepEqual(read('.github/workflows/ci.yml').jobs['test']?.strategy?.matrix.phase, [
+    'quick',
+    ...system,
+  ]);
 });
 
 test('Dependabot watches every lock file, and the Go modules that the packages contain', () => {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Stores what an import reads from the live Nomad and Consul, and the identities that Nomad signed, for `npm test`.
+// Stores what an import reads from the live Nomad and Consul, and the identities that Nomad signed, for CI.
 
 import { globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { gzipSync } from 'node:zlib';

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 // `npm run conformance import [-- --record --nomad VERSION]`: migrates a live Nomad cluster and its Consul in a throw-away machine.
-// `--record` also stores what the import read from them, which `npm test` replays.
+// `--record` also stores what the import read from them, which CI replays.
 
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 // `npm run conformance nomad [-- --only tasks,templates --record]`: runs the same jobs on Nomad and on Serai, and fails on
-// any difference that docs/compatibility.md does not explain. `--record` also stores Nomad's results for `npm test`.
+// any difference that docs/compatibility.md does not explain. `--record` also stores Nomad's results for CI.
 // NOMAD_PROGRAM names the Nomad binary; without it, micromamba installs one into .cache/peers.
 
 import assert from 'node:assert/strict';

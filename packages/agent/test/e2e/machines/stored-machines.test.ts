@@ -131,7 +131,12 @@ async function restoreCluster(
 }
 
 /** These lie between archives that CI opens. Their migrations are in ../../conformance/stored-migrations.test.ts. */
-const nightlyArchives = ['0.5.0/running.tar.gz', '0.6.0/adopted.tar.gz'];
+const nightlyArchives = [
+  '0.3.0/running.tar.gz',
+  '0.4.0/running.tar.gz',
+  '0.5.0/running.tar.gz',
+  '0.6.0/adopted.tar.gz',
+];
 
 describe('stored machines', { skip: skipWithoutTutorialMachines('dockerd', 'jq'), concurrency: 3 }, () => {
   for (const [archive, recipe] of Object.entries<Recipe>(recipes)) {

@@ -6,6 +6,7 @@ import { once } from 'node:events';
 import { type TestContext, test } from 'node:test';
 import { isOperationOpen, Operation_Cancel, Operation_Resolve } from '@serai/api';
 import { must, systemClock } from '#base';
+import { skipUnlessNightly } from '#testing';
 import { operationKinds } from '../../../src/server/operation-kinds.ts';
 import type { OperationCase } from './case.ts';
 import { cases } from './cases.ts';
@@ -42,10 +43,13 @@ async function begin(t: TestContext, { kind: name, prepare }: OperationCase, ...
   const request = { OperationID: id, AuthToken: prepared.token ?? '' };
   const row = () => must(cluster.state.get('operations', id), 'operation');
   const until = async (isDone: () => boolean) => {
-    for (let round = 0; !isDone(); round++) {
-      assert.ok(round < 5_000 && isOperationOpen(row()), JSON.stringify(row()));
+    for (let passedMs = 0; !isDone(); ) {
+      assert.ok(passedMs < 1_000_000 && isOperationOpen(row()), JSON.stringify(row()));
       if (row().Needs) await cluster.call(Operation_Resolve, request);
-      await cluster.advance(200);
+      // An operation that takes longer waits for a deadline, which is minutes away.
+      const stepMs = passedMs < 20_000 ? 200 : 5_000;
+      await cluster.advance(stepMs);
+      passedMs += stepMs;
       // Some steps write files.
       await systemClock.sleep(0);
     }
@@ -73,7 +77,10 @@ for (const each of cases)
     const steps = (undisturbed.row().Steps ?? []).map(({ Name }) => Name);
     for (const step of steps) taken.add(`${each.kind} ${step}`);
     for (const point of steps.flatMap((step) => [`before ${step}`, `after ${step}`])) {
-      await t.test(`finishes if the leader changes ${point}`, async (t) => {
+      // CI interrupts each step once it has had its effect, which the next leader repeats or undoes.
+      const isBetweenSteps = point.startsWith('before ') && point !== `before ${steps[0]}`;
+      const options = { skip: isBetweenSteps && skipUnlessNightly() };
+      await t.test(`finishes if the leader changes ${point}`, options, async (t) => {
         const operation = await begin(t, each, point);
         await operation.reaches(point);
         await operation.restart();
@@ -81,7 +88,7 @@ for (const each of cases)
       });
       // A lockout can't be canceled from its start on.
       if (undisturbed.row().FinishWith && point !== `before ${steps[0]}`) continue;
-      await t.test(`has all of its effect or none if it is canceled ${point}`, async (t) => {
+      await t.test(`has all of its effect or none if it is canceled ${point}`, options, async (t) => {
         const operation = await begin(t, each, point, 'after undo');
         await operation.reaches(point);
         if (!operation.row().Cancelable) {

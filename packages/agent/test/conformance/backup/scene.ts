@@ -378,11 +378,16 @@ export class Scene {
   /** Waits for an operation, and returns its errors. Time passes only for restores and moves, which poll. */
   async errorsOf(started: Started): Promise<string> {
     const { ID, Kind } = (await started).Operation;
-    for (let round = 0; round < 30_000; round++) {
+    for (let round = 0, passedMs = 0; round < 30_000 && passedMs < 3_000_000; round++) {
       const now = must((await this.cluster.call(api.Backup_GetOperation, { ID })).Operation, 'operation');
       await this.cluster.settle();
       if (now.Status === 'succeeded' || now.Status === 'failed') return (now.Errors ?? []).join('\n');
-      if (Kind === 'move' || Kind === 'restore') await this.cluster.advance(100);
+      if (Kind === 'move' || Kind === 'restore') {
+        // One that takes longer waits for a deadline, which is minutes away.
+        const stepMs = passedMs < 20_000 ? 100 : 5_000;
+        await this.cluster.advance(stepMs);
+        passedMs += stepMs;
+      }
       await systemClock.sleep(1);
     }
     return assert.fail('the operation did not end');

@@ -48,7 +48,10 @@ process.chdir(root);
 await mkdir(join(root, '.cache'), { recursive: true });
 const fresh = await mkdtemp(join(root, '.cache/dist-'));
 try {
+  const startedAt = new Date();
   await bundle(fresh);
+  // Tests build again if a source has changed since this time.
+  await utimes(join(fresh, 'build.json'), startedAt, startedAt);
   await moveInto(fresh, dist);
 } finally {
   await rm(fresh, { recursive: true, force: true });
@@ -130,7 +133,6 @@ function builtinValue(path, name) {
 }
 
 async function bundle(outdir) {
-  const startedAt = new Date();
   const lazy = new Set();
   const options = {
     outdir,
@@ -198,8 +200,6 @@ async function bundle(outdir) {
     join(outdir, 'build.json'),
     JSON.stringify({ version: versionOf(root), ...commitOf(root) }),
   );
-  // Tests build again if a source has changed since this time.
-  await utimes(join(outdir, 'build.json'), startedAt, startedAt);
 
   const native = join(root, 'packages/agent/src/supervisor/native');
   if (existsSync(native)) await cp(native, join(outdir, 'native'), { recursive: true });

@@ -6,7 +6,7 @@
 
 import { spawnSync } from 'node:child_process';
 import { existsSync, lstatSync, readdirSync, readFileSync, realpathSync } from 'node:fs';
-import { cp, mkdir, mkdtemp, readdir, rename, rm, stat, writeFile } from 'node:fs/promises';
+import { cp, mkdir, mkdtemp, readdir, rename, rm, stat, utimes, writeFile } from 'node:fs/promises';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
@@ -48,7 +48,10 @@ process.chdir(root);
 await mkdir(join(root, '.cache'), { recursive: true });
 const fresh = await mkdtemp(join(root, '.cache/dist-'));
 try {
+  const startedAt = new Date();
   await bundle(fresh);
+  // Tests build again if a source has changed since this time.
+  await utimes(join(fresh, 'build.json'), startedAt, startedAt);
   await moveInto(fresh, dist);
 } finally {
   await rm(fresh, { recursive: true, force: true });

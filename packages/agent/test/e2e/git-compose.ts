@@ -132,7 +132,7 @@ test('the removal of a service waits for consent to exactly that commit', async 
 test("a committed env file does not replace the cluster's values without consent", async () => {
   assert.match(
     await exits(1, 'git update -env-file=.env dev'),
-    /values in \.env would replace .*\nTo continue: serai git accept/,
+    /values in \.env would replace .*\nPASSWORD would come from an env file .*\nTo continue: serai git accept/,
   );
   await machine.ok('git update -env-file= dev');
 });

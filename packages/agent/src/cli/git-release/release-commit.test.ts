@@ -28,8 +28,7 @@ function read(t: TestContext, files: Record<string, string>, compose: Partial<Gi
     values: {},
     losses: [],
     accepted: [],
-    newEnvFiles: [],
-    isFirst: true,
+    knownEnvNames: null,
   };
   return readCheckout(root, request, {});
 }

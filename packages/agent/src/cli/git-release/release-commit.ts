@@ -29,6 +29,8 @@ interface Surroundings extends Pick<ComposeSession, 'client' | 'address' | 'cloc
   readonly report: (report: GitReleaseReport) => void;
 }
 
+type Session = Omit<UpSession, 'confirm'>;
+
 /** Ends a release that can't continue without a person. */
 class Blocked extends Error {
   readonly refusal: GitReleaseRefusal;
@@ -39,12 +41,6 @@ class Blocked extends Error {
   }
 }
 
-/** @throws Blocked unless someone has accepted all of these losses for the commit */
-function requireConsent({ accepted }: GitReleaseRequest, Losses: readonly string[]): void {
-  if (Losses.some((text) => !accepted.includes(text)))
-    throw new Blocked({ Losses, Reason: Losses.join('\n') });
-}
-
 /** Builds and submits a commit's release, or reports why not. */
 export async function releaseCommit(request: GitReleaseRequest, around: Surroundings): Promise<void> {
   const log = new ReleaseLog((text) => around.report({ kind: 'log', text }));
@@ -52,8 +48,15 @@ export async function releaseCommit(request: GitReleaseRequest, around: Surround
   log.line(`==> Reading commit ${request.commit.slice(0, 12)}`);
   try {
     const session = sessionOf(request, around, log);
-    const source = await readWithValues(session, request, around, log);
-    const { plan, outcome } = await composeUp(session, source, upRequestOf(request, source, around.root));
+    const { source, replacedValues } = await readWithValues(session, request, around, log);
+    const confirm: UpSession['confirm'] = async (losses) => {
+      const ofFiles = losses.map(({ text }) => text.replaceAll(`${around.root}/`, ''));
+      const Losses = [...request.losses, ...replacedValues, ...ofFiles];
+      if (Losses.some((text) => !request.accepted.includes(text)))
+        throw new Blocked({ Losses, Reason: Losses.join('\n') });
+    };
+    const up = upRequestOf(request, source, around.root);
+    const { plan, outcome } = await composeUp({ ...session, confirm }, source, up);
     if ('operation' in outcome) return session.step(`Releasing "${plan.job.ID}"`);
 
     const why = [`no node can run ${Object.keys(outcome.unplaced).join(', ')} now`];
@@ -82,14 +85,15 @@ function failureOf(error: unknown): GitReleaseRefusal {
 
 /** Reads the project with the cluster's values. @throws Blocked if it uses a variable that has none */
 async function readWithValues(
-  session: UpSession,
+  session: Session,
   request: GitReleaseRequest,
   { root, report }: Surroundings,
   log: ReleaseLog,
-): Promise<ComposeProject> {
+): Promise<{ readonly source: ComposeProject; readonly replacedValues: readonly string[] }> {
   const ofFiles = await readCheckout(root, request, {});
   const { job: id } = composeNames(ofFiles);
-  report({ kind: 'project', id });
+  const envNames = [...(request.compose.EnvFiles ?? []), ...Object.keys(ofFiles.variables ?? {})];
+  report({ kind: 'project', id, envNames });
   if (!request.compose.EnvFiles?.length && existsSync(ofFiles.files?.absolute('.env') ?? ''))
     session.note('.env is not read: the values come from the cluster');
 
@@ -104,19 +108,29 @@ async function readWithValues(
         `${name} was set in the cluster, and an env file has another value: remove that, or run "${session.suggested(`env unset ${name}`)}"`,
       );
 
-  // A committed env file usually has the values for development.
-  if (stored.size > 0)
-    requireConsent(
-      request,
-      request.newEnvFiles.map((name) => `the values in ${name} would replace those that the cluster stores`),
-    );
-
   const read = first.length > 0 ? await readCheckout(root, request, Object.fromEntries(first)) : ofFiles;
   const source = await withClusterValues(session, read);
   log.conceal(concealedValues(source).filter((value) => value !== request.source));
   const MissingValues = missingVariables(source);
-  if (MissingValues.length === 0) return source;
+  if (MissingValues.length === 0)
+    return { source, replacedValues: replacedValues(request, envNames, stored) };
   throw new Blocked({ MissingValues, Reason: `the cluster has no value for ${MissingValues.join(', ')}` });
+}
+
+/** Describes the cluster's values that an env file replaces for the first time. It usually has those for development. */
+function replacedValues(
+  { compose, knownEnvNames }: GitReleaseRequest,
+  envNames: readonly string[],
+  stored: ReadonlySet<string>,
+): string[] {
+  const added = envNames.filter((name) => !knownEnvNames?.includes(name));
+  const files = stored.size > 0 ? added.filter((name) => compose.EnvFiles?.includes(name)) : [];
+  return [
+    ...files.map((name) => `the values in ${name} would replace those that the cluster stores`),
+    ...added
+      .filter((name) => stored.has(name))
+      .map((name) => `${name} would come from an env file instead of the cluster`),
+  ];
 }
 
 function concealedValues({ cluster, variables }: ComposeProject): string[] {
@@ -126,7 +140,7 @@ function concealedValues({ cluster, variables }: ComposeProject): string[] {
 }
 
 const upRequestOf = (
-  { compose, commit, isFirst }: GitReleaseRequest,
+  { compose, commit, knownEnvNames }: GitReleaseRequest,
   { paths, files }: ComposeProject,
   root: string,
 ): UpRequest => ({
@@ -146,13 +160,13 @@ const upRequestOf = (
   pull: false,
   sharesData: false,
   allowEgress: false,
-  isFirstFromGit: isFirst,
+  isFirstFromGit: knownEnvNames === null,
 });
 
-function sessionOf(request: GitReleaseRequest, around: Surroundings, log: ReleaseLog): UpSession {
+function sessionOf(request: GitReleaseRequest, around: Surroundings, log: ReleaseLog): Session {
   const { namespace, compose, source } = request;
   const { root, client, address, clock, signal } = around;
-  const session: UpSession = {
+  const session: Session = {
     client,
     address,
     clock,
@@ -167,11 +181,6 @@ function sessionOf(request: GitReleaseRequest, around: Surroundings, log: Releas
     report: (findings) => {
       for (const { text } of shownFindings(findings, { verbose: false })) session.note(text);
     },
-    confirm: async (losses) =>
-      requireConsent(request, [
-        ...request.losses,
-        ...losses.map(({ text }) => text.replaceAll(`${root}/`, '')),
-      ]),
     follow: () => Promise.reject(new AppError('internal', 'only the leader follows this release')),
     buildOutput: (chunk) => log.write(chunk),
     pushing: (_, push) => push(() => {}),

@@ -55,6 +55,8 @@ export async function lastEditOf(upload: Upload): Promise<string | undefined> {
   const entries = await listFiles(upload.paths, () => {});
   const bytes = entries.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
   if (bytes > maxComparedUploadBytes || (await listUpload(upload)).kept) return undefined;
+  // A Git source gives the same files other owners.
+  if ((await listUpload({ ...upload, checkout: everyCheckout })).kept) return undefined;
   const files = entries.filter(({ kind }) => kind === 'file');
   return (files.sort((a, b) => (b.editedMs ?? 0) - (a.editedMs ?? 0))[0] ?? upload.paths[0])?.source;
 }

@@ -21,18 +21,16 @@ export interface GitReleaseRequest {
   /** The losses that the leader knows of, and all that someone has accepted. */
   readonly losses: readonly string[];
   readonly accepted: readonly string[];
-  /** Whether the source has not submitted a release yet. */
-  readonly isFirst: boolean;
-  /** Those of its env files that no release of the source has read yet. */
-  readonly newEnvFiles: readonly string[];
+  /** The `envNames` of the source's last release, or null if it has not submitted one. */
+  readonly knownEnvNames: readonly string[] | null;
 }
 
 /** Why a commit's release was not submitted. It stays `queued` if the cause may pass. */
 export type GitReleaseRefusal = Pick<GitCommit, 'Reason'> &
   Partial<Pick<GitCommit, 'MissingValues' | 'Losses'>> & { readonly State: 'queued' | 'blocked' | 'failed' };
 
-/** One line of the process's output. */
+/** One line of the process's output. `envNames` are the source's env files and the variables in them. */
 export type GitReleaseReport =
   | { readonly kind: 'log'; readonly text: string }
-  | { readonly kind: 'project'; readonly id: string }
+  | { readonly kind: 'project'; readonly id: string; readonly envNames: readonly string[] }
   | { readonly kind: 'refused'; readonly refusal: GitReleaseRefusal };

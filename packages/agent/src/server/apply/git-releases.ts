@@ -173,7 +173,7 @@ export class GitReleases {
     let refusal: GitReleaseRefusal | undefined;
     const onReport = async (report: GitReleaseReport): Promise<void> => {
       if (report.kind === 'refused') refusal ??= report.refusal;
-      else if (report.kind === 'project') await this.#claimProject(name, attempt, report.id);
+      else if (report.kind === 'project') await this.#claimProject(name, attempt, report);
       else Log = logTail(Log + report.text);
       if (clock.monotonicMs() < storedAtMs + storeLogMs) return;
       storedAtMs = clock.monotonicMs();
@@ -195,15 +195,20 @@ export class GitReleases {
     });
   }
 
-  /** Records which project a source releases. @throws AppError if it may not */
-  async #claimProject(name: string, attempt: Attempt, Project: string): Promise<void> {
+  /** Records which project a source releases, and what its env files set. @throws AppError if it may not */
+  async #claimProject(
+    name: string,
+    attempt: Attempt,
+    { id: Project, envNames: EnvNames }: Extract<GitReleaseReport, { kind: 'project' }>,
+  ): Promise<void> {
     let obstacle: AppError | undefined;
     await this.#change(name, attempt, (row, _, state) => {
       // Another name fails the commit. The rest can be fixed without a new one.
       const rename = renameObstacle(row, Project);
       const message = rename ?? releaseObstacle(this.#context, state, { ...row, Project });
       if (message) obstacle = new AppError(rename ? 'conflict' : 'denied', message);
-      return obstacle || row.Project === Project ? row : withGitProject(state, row, Project);
+      if (obstacle) return row;
+      return { ...(row.Project === Project ? row : withGitProject(state, row, Project)), EnvNames };
     });
     if (obstacle) throw obstacle;
   }
@@ -221,8 +226,7 @@ export class GitReleases {
       compose: source.Compose ?? make(GitCompose, {}),
       values: Values ?? {},
       losses: source.Override ? [source.Override] : [],
-      isFirst: source.KnownEnvFiles === undefined,
-      newEnvFiles: (source.Compose?.EnvFiles ?? []).filter((name) => !source.KnownEnvFiles?.includes(name)),
+      knownEnvNames: source.KnownEnvNames ?? null,
       accepted: source.Commits?.[0]?.Accepted ?? [],
     };
   }

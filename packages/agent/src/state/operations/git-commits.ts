@@ -142,6 +142,6 @@ export function recordGitRelease(
   tx.put('gitSources', {
     KnownRelease: decidingRelease(tx, source)?.Time ?? 0,
     ...withGitCommit(source, newest, { State: 'releasing', Reason: '', OperationID: release.operationId }),
-    KnownEnvFiles: source.Compose?.EnvFiles ?? [],
+    KnownEnvNames: source.EnvNames ?? [],
   });
 }

@@ -56,7 +56,8 @@ export function gitSourceView(state: StateReader, row: GitSourceRow, withLogs = 
     Sealed: _sealed,
     KnownRelease: _known,
     Override: _override,
-    KnownEnvFiles: _files,
+    EnvNames: _names,
+    KnownEnvNames: _knownNames,
     ...stored
   } = row;
   const source = row.Webhook ? { ...stored, WebhookURL: gitWebhookUrl(state, row.Name) } : stored;

@@ -11,8 +11,10 @@ export interface GitSourceRow extends GitSource {
   readonly KnownRelease?: number;
   /** What others had done to its project when its last build began, and its release would undo, or ''. */
   readonly Override?: string;
-  /** The env files that its last release has read. Absent until it has submitted one. */
-  readonly KnownEnvFiles?: readonly string[];
+  /** The env files of its last build, and the variables in them. */
+  readonly EnvNames?: readonly string[];
+  /** The `EnvNames` of its last release. Absent until it has submitted one. */
+  readonly KnownEnvNames?: readonly string[];
 }
 
 /** Records that a source, which is a directory or a Git repository, declares or created an object. */

@@ -12,6 +12,7 @@ import {
   ACLPolicy,
   ApiClient,
   ClientAllocations_PullImage,
+  GitCompose,
   GitSource_Put,
   GitSource_Sync,
   GitSourceSpec,
@@ -118,4 +119,15 @@ test("the guide's policy releases a project, once it has its values and consent 
     (await push('c', `${web}, built: { build: ., network_mode: none }`)).Reason,
     /-build-node=NODE shop/,
   );
+
+  // A name that an accepted env file gains later needs consent of its own.
+  writeFileSync(join(root, '.env'), 'OTHER=1');
+  const { ModifyIndex } = must(cluster.state.get('gitSources', 'shop'), 'source');
+  const named = { ...Source, ModifyIndex, Compose: make(GitCompose, { EnvFiles: ['.env'] }) };
+  await cluster.call(GitSource_Put, { AuthToken, Name: 'shop', Source: named });
+  assert.match((await push('d', web)).Reason, /^the values in \.env would replace [^\n]*$/);
+  await cluster.call(GitSource_Sync, { AuthToken, Name: 'shop', Accept: 'ddddddd' });
+  assert.equal((await result()).State, 'released');
+  writeFileSync(join(root, '.env'), 'OTHER=2\nKEY=development');
+  assert.equal((await push('e', web)).Reason, 'KEY would come from an env file instead of the cluster');
 });

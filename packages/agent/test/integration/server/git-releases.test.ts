@@ -34,7 +34,7 @@ async function start(t: TestContext) {
     const { outcome } = head;
     const { commit: Commit, losses, accepted } = request;
     requests.push(request);
-    await onReport({ kind: 'project', id: head.project });
+    await onReport({ kind: 'project', id: head.project, envNames: [] });
     if (outcome === 'hang') return void stopped.push(await once(signal, 'abort').then(() => Commit));
     if (outcome !== 'submit') return await onReport({ kind: 'refused', refusal: outcome });
     if (losses.some((each) => !accepted.includes(each)))
@@ -180,7 +180,7 @@ test("only a source's first release takes the project over", async (t) => {
   await push('b');
   await push('c');
   assert.deepEqual(
-    requests.map(({ isFirst }) => isFirst),
+    requests.map(({ knownEnvNames }) => knownEnvNames === null),
     [true, true, false],
   );
 });

@@ -255,7 +255,7 @@ function reachText(row: ProjectEnvName | undefined): string {
 function setText(name: string, project: Project): string {
   const row = rowOf(project, name);
   return row?.State === 'unused'
-    ? `Set ${name}, which no service uses yet: the next release takes it if the Compose file has \${${name}}`
+    ? `Set ${name}, which no service uses yet: the next release takes it if the Compose file names it`
     : `Set ${name}${reachText(row)}`;
 }
 

@@ -29,6 +29,7 @@ export { commandWords, isCutCommand } from './read/values.ts';
 export { changedMountWarnings, remotePathWarnings } from './release/changed-mounts.ts';
 export { composeConfig } from './release/config.ts';
 export { composeJobOf } from './release/converted-job.ts';
+export { selectServices, writesSharedData } from './release/declared-services.ts';
 export { composeDown } from './release/down.ts';
 export type { UpRequest } from './release/existing-project.ts';
 export { hostSettingNotes } from './release/host-settings.ts';
@@ -39,7 +40,6 @@ export { previewRelease } from './release/preview.ts';
 export { servicesOfProfiles } from './release/profiles.ts';
 export { runDependencies, unreleasedImage, whyRunFromFiles } from './release/run-plan.ts';
 export { withClusterValues } from './release/secrets.ts';
-export { selectServices, writesSharedData } from './release/selection.ts';
 export {
   type ComposeSession,
   checkComposeOwner,

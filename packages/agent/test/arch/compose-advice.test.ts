@@ -18,6 +18,7 @@ const exemptions: Readonly<Record<string, readonly string[]>> = {
     'env set ${name}=VALUE',
     'const up =',
   ],
+  'e2e/git-compose.ts runs this command for a Git source': ['once with that file', 'To keep it out of Git'],
   'only "import compose" and the web UI print it': [
     "'serai var put'",
     'is pulled again only by',

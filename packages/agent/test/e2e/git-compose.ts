@@ -169,6 +169,32 @@ test('a value that only a release can change is released by itself', {
   );
 });
 
+test('the advice for an env file and a secret that Git lacks gets their values to the service', {
+  skip: skipUnlessNightly(),
+}, async () => {
+  const files = (secret: string) => ({
+    '.gitignore': '*.secret',
+    'compose.yaml': `${compose('    env_file: env.secret\n    secrets: [key]')}\nsecrets: { key: { ${secret} } }`,
+    'env.secret': 'TOKEN=of-the-file',
+    'key.secret': 'first-key',
+  });
+  shop.push('ignored files', files('file: key.secret'));
+  assert.match(await exits(1, 'git sync dev', deployer), /run "serai compose up" once with that file/);
+  await machine.ok('compose up -yes -env-file=/dev/null', deployer);
+  assert.match(await exits(1, 'git sync dev', deployer), /replace its "file" with "environment: NAME"/);
+
+  const commit = shop.push('no secret file', files('environment: KEY'));
+  await machine.serai('compose env set KEY=second-key', deployer);
+  if ((await machine.serai('git sync dev', deployer)).code !== 0)
+    await machine.ok(`git accept dev ${commit}`, deployer);
+  await shop.until(commit, 'released');
+  assert.match(await machine.ok('compose exec -i=false web busybox env', deployer), /^TOKEN=of-the-file$/m);
+  assert.equal(
+    await machine.ok('compose exec -i=false web busybox cat /run/secrets/key', deployer),
+    'second-key',
+  );
+});
+
 test('a repository reads nothing outside itself, and builds nothing without a build node', async () => {
   const service = (keys: string): string => `services:\n  web: { image: "serai/test:1", ${keys} }`;
   symlinkSync('/etc', join(other.directory, 'link'));

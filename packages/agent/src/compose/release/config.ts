@@ -7,7 +7,7 @@ import { type ComposeProject, convertCompose, resolveCompose } from '../convert/
 import { composeNames } from '../read/names.ts';
 import { scalarString, stringList } from '../read/values.ts';
 import { composeJobOf } from './converted-job.ts';
-import { selectServices } from './selection.ts';
+import { selectServices } from './declared-services.ts';
 
 /** Validates a project without a cluster, and returns its text and the names in it. @throws AppError `invalid` */
 export function composeConfig(source: ComposeProject, chosen: readonly string[]) {

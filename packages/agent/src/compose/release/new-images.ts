@@ -7,11 +7,11 @@ import { type ComposeProject, convertCompose } from '../convert/convert.ts';
 import { composeNames } from '../read/names.ts';
 import { checkoutOf, saveBuildArgs } from './checkout.ts';
 import { composeJobOf } from './converted-job.ts';
+import { selectServices } from './declared-services.ts';
 import { chooseImageSources } from './image-sources.ts';
 import { localImages } from './local-images.ts';
 import { findTargetNode } from './nodes.ts';
 import { type PushSession, pushProject } from './push.ts';
-import { selectServices } from './selection.ts';
 import { type ComposeSession, checkComposeOwner, findComposeJob } from './session.ts';
 
 /** Converts the files for `compose build` or `pull`. Returns the selected services, and `mark` to record their new images. */

@@ -5,8 +5,8 @@ import type { Job } from '@serai/api';
 import { AppError } from '#base';
 import { everyCheckout, findServiceGroup, isStoppedGroup, runsOnce, serviceNames } from '#model';
 import { type ComposeProject, resolveCompose } from '../convert/convert.ts';
+import { selectServices } from './declared-services.ts';
 import type { ServiceSelection, UpRequest } from './existing-project.ts';
-import { selectServices } from './selection.ts';
 
 const runningServices = (job: Job): string[] =>
   serviceNames(job).filter((name) => {

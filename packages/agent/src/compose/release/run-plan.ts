@@ -6,8 +6,8 @@ import { findServiceGroup, findServiceTask, isStoppedGroup, withDependencies, wi
 import { type ComposeProject, resolveCompose } from '../convert/convert.ts';
 import { scalarString } from '../read/values.ts';
 import { checkoutOf } from './checkout.ts';
+import { selectServices } from './declared-services.ts';
 import { standsFor } from './image-sources.ts';
-import { selectServices } from './selection.ts';
 
 interface RunBasis {
   readonly service: string;

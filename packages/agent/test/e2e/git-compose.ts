@@ -163,10 +163,7 @@ test('a value that only a release can change is released by itself', {
   await machine.ok('ingress reserve -namespace=dev moved.test');
   await exits(2, 'compose env set DOMAIN=moved.test', deployer);
   await shop.until(commit, 'released');
-  assert.match(
-    (await machine.ok('compose ps', deployer)) + (await machine.ok('compose ls', deployer)),
-    /moved\.test/,
-  );
+  await shop.serves('four', 'moved.test');
 });
 
 test('the advice for an env file and a secret that Git lacks gets their values to the service', {

@@ -253,6 +253,9 @@ test(
     await repository.until(commit, 'released');
     assert.match(await machine.ok('git status -log=latest dev'), /^192\.0\.2\.1\s+extra/m);
     assert.notEqual(machine.host.daemon.docker('ps', '--quiet', '--filter=label=made=here'), '');
+    // A later test needs all of the node's memory.
+    await machine.ok('git delete dev');
+    await machine.ok('job stop -namespace=dev -purge -yes shop');
   },
 );
 

@@ -73,8 +73,8 @@ export class GitShop {
   }
 
   /** Returns what the ingress responds with for the site. */
-  page(): Promise<string> {
-    const headers = { host: `${this.#name}.test` };
+  page(host = `${this.#name}.test`): Promise<string> {
+    const headers = { host };
     return new Promise((resolve) => {
       get({ host: this.#machine.address, headers, agent: false }, (response) =>
         resolve(response.toArray().then((chunks) => Buffer.concat(chunks).toString(), String)),
@@ -82,9 +82,9 @@ export class GitShop {
     });
   }
 
-  async serves(text: string): Promise<void> {
+  async serves(text: string, host?: string): Promise<void> {
     await eventually(`the page ${text}`, waitTimeoutMs, async () => {
-      assert.equal(await this.page(), text);
+      assert.equal(await this.page(host), text);
       return true;
     });
   }

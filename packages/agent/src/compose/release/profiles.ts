@@ -23,7 +23,7 @@ function withDependencies(source: ComposeProject, names: readonly string[]): rea
 
 /**
  * Selects the services of the chosen profiles, and those without one. A Git source also selects those that keep running,
- * so that none stays at an older commit. Undefined if the job has no other service.
+ * so that they get the new commit too. Undefined if the job has no other service.
  */
 export function profileSelection(
   source: ComposeProject,

@@ -10,7 +10,7 @@ import type { ReleaseLoss } from './losses.ts';
 
 /**
  * Gives an entry its owner and mode. Outside Linux, Docker lets every container use it, so the service's user gets it.
- * So it does what fills a volume from a Git source, since a repository has no owners.
+ * The same applies to the files with which a Git source fills a volume, since a repository has no owners.
  */
 export function withOwner(
   entry: PackedEntry,

@@ -15,13 +15,14 @@ const tokenWaitMs = 30_000;
 
 /**
  * Makes later CLI commands go to a local server, as its machine. Returns the directory of the context, or undefined if
- * there is no working one. `caller` is the agent itself, a command that starts it, or "context create".
+ * there is no working one. `caller` is the agent itself, a command that starts it, one that has left it waiting for other
+ * servers, or "context create".
  */
 export async function saveAgentContext(
   context: CommandContext,
   layout: DataDirLayout,
   agent: LocalAgent,
-  caller: 'agent' | 'start' | 'create' = 'start',
+  caller: 'agent' | 'start' | 'unready' | 'create' = 'start',
 ): Promise<string | undefined> {
   const { ui, env } = context;
   const { address, region, serverName, config } = agent;
@@ -63,7 +64,7 @@ export async function saveAgentContext(
     ui.warn(`==> The previous CLI context was replaced. To use its backup: SERAI_CONTEXT=${backup}`);
   if (env['NOMAD_TOKEN'])
     ui.warn("==> NOMAD_TOKEN was not saved, and overrides the context's token: unset it to use that one.");
-  const needsToken = config.acl.enabled && !keepsToken && caller !== 'agent';
+  const needsToken = config.acl.enabled && !keepsToken && (caller === 'start' || caller === 'create');
   return !needsToken || (await awaitMachineToken(context, layout, agent)) ? directory : undefined;
 }
 

@@ -231,11 +231,10 @@ async function start(
   const exitCode = async (): Promise<number> =>
     status ? await reportPendingChanges(context, layout, status) : 0;
   if (running.waitsFor !== undefined) {
-    const { text, failed } = describeUnreadyAgent(
-      running,
-      layout,
-      agent.config.server.enabled ? serverRole(layout) : 'client',
-    );
+    const role = agent.config.server.enabled ? serverRole(layout) : 'client';
+    // Nothing else would replace a context of 0.6.0, which holds a management token.
+    if (role === 'server') await saveAgentContext(context, layout, agent, 'unready');
+    const { text, failed } = describeUnreadyAgent(running, layout, role);
     if (failed) ui.error(text);
     else ui.output(text);
     const code = await exitCode();

@@ -108,6 +108,15 @@ test('nothing is fetched while the page is hidden, and fetching resumes immediat
   assert.equal(reads(), 2);
 });
 
+test('resuming during a fetch waits for a newer response, which calls at the same time share', async () => {
+  const { reader, reads } = stage([1, 2, 3]);
+  void reader.retry();
+  reader.pause();
+  void reader.retry();
+  await reader.resume();
+  assert.deepEqual([reads(), reader.state.value], [2, 2]);
+});
+
 test('an idle tab polls ever less often, and an event or input does not wait for the next poll', async () => {
   const { reader, reads, pass } = stage([1], 10_000);
   const readsIn = async (seconds: number): Promise<number> => {

@@ -56,6 +56,7 @@ export class LiveQuery<T> {
   #tookMs = 0;
   #failures = 0;
   #reading: AbortController | undefined;
+  #lastRead: Promise<void> | undefined;
   #retry = false;
   #paused = false;
   #cancel: (() => void) | undefined;
@@ -91,13 +92,18 @@ export class LiveQuery<T> {
     if (everyMs !== undefined && this.#cancel) this.#plan(this.#startedMs + everyMs - now());
   }
 
-  /** Refetches now, after missed events or a write. */
+  /** Refetches now, after missed events or a write. Resolves when a fetch that started after this call has ended. */
   async retry(): Promise<void> {
     this.#activeMs = this.#parts.now();
+    if (this.#reading) {
+      await this.#lastRead;
+      if (this.#paused) return;
+    }
     this.#cancel?.();
     this.#cancel = undefined;
-    if (this.#reading) this.#retry = true;
-    else await this.#read();
+    // Calls that waited for the same fetch share the next one.
+    if (!this.#reading) this.#lastRead = this.#read();
+    await this.#lastRead;
   }
 
   pause(): void {
@@ -133,7 +139,7 @@ export class LiveQuery<T> {
     this.#dueMs = now + wait;
     this.#cancel = this.#parts.after(wait, () => {
       this.#cancel = undefined;
-      void this.#read();
+      this.#lastRead = this.#read();
     });
   }
 

@@ -214,6 +214,8 @@ export const formChecks: readonly UiCheck[] = [
       assert.deepEqual(await stored(), ['deny']);
       await confirm('Allow');
       assert.deepEqual(await stored(), ['allow']);
+      // A dialog for a row that is about to change can't be confirmed.
+      await page.getByRole('row', { name: /callee allow Delete$/ }).waitFor();
       // The dialog's last read has the intention that is deleted here.
       await confirm('Delete');
       await confirm('Deny');

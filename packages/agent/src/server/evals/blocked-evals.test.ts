@@ -186,6 +186,17 @@ test('a retry without an outcome holds up lower priorities only until the period
   assert.deepEqual(unblocked, ['low']);
 });
 
+test('the last retry of a queue also holds up lower priorities, until it has an outcome', () => {
+  for (const hasFailed of [false, true]) {
+    const { blocked, unblocked } = queues();
+    for (const id of ['a1', 'a2']) blocked.remove(id);
+    assert.deepEqual(unblocked.splice(0), ['a2', 'a3']);
+    if (hasFailed) blocked.block(evaluation({ ID: 'a3', JobID: 'a3', Priority: 50, SnapshotIndex: 11 }));
+    else blocked.remove('a3');
+    assert.deepEqual(unblocked, ['low']);
+  }
+});
+
 test('a queue continues after a retry that has ended, or was placed in part', () => {
   const { blocked, unblocked } = queues();
   blocked.remove('a1');

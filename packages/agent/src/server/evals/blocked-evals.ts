@@ -25,7 +25,7 @@ const conflictTrigger = 'max-plan-attempts';
 export class BlockedEvals {
   #enabled = false;
   readonly #byId = new Map<string, { readonly evaluation: Evaluation; readonly queue: WaitQueue }>();
-  /** By shape. An evaluation without one has a queue of its own. Empty queues are dropped. */
+  /** By shape. An evaluation without one has a queue of its own. A queue is dropped once it is idle. */
   readonly #queues = new Map<string, WaitQueue>();
   /** The queues for which there may be capacity. */
   readonly #due = new Set<WaitQueue>();
@@ -196,8 +196,8 @@ export class BlockedEvals {
   }
 
   /**
-   * Retries the fronts of the due queues. Lower priorities wait while a queue has more to place, except for those that are
-   * `yielding`: a queue that is due again after each failure would starve them.
+   * Retries the fronts of the due queues. Lower priorities wait for the outcomes, except behind a queue that is
+   * `yielding`: one that is due again after each failure would starve them.
    */
   #wake(yielding?: WaitQueue | 'all'): void {
     const released: Evaluation[] = [];
@@ -209,8 +209,7 @@ export class BlockedEvals {
         this.#retrying.set(evaluation.ID, queue);
         released.push(evaluation);
       }
-      if (queue.size > 0 && yielding !== queue && yielding !== 'all') leastPriority = queue.latest.Priority;
-      this.#dropIfEmpty(queue);
+      if (yielding !== queue && yielding !== 'all') leastPriority = queue.latest.Priority;
     }
     if (released.length > 0) this.#onUnblock(released);
   }
@@ -219,7 +218,9 @@ export class BlockedEvals {
   #endRetry(evalId: string): WaitQueue | undefined {
     const queue = this.#retrying.get(evalId);
     this.#retrying.delete(evalId);
-    if (queue?.retrying.delete(evalId)) queue.successes += 1;
+    if (!queue?.retrying.delete(evalId)) return undefined;
+    queue.successes += 1;
+    this.#dropIfIdle(queue);
     return queue;
   }
 
@@ -228,15 +229,14 @@ export class BlockedEvals {
     if (!evaluation || !queue) return undefined;
     this.#forget(evaluation);
     queue.delete(evaluation);
-    this.#dropIfEmpty(queue);
+    this.#dropIfIdle(queue);
     return evaluation;
   }
 
-  #dropIfEmpty(queue: WaitQueue): void {
-    if (queue.size > 0) return;
+  #dropIfIdle(queue: WaitQueue): void {
+    if (queue.size + queue.retrying.size > 0) return;
     this.#queues.delete(queue.key);
     this.#due.delete(queue);
-    for (const id of queue.retrying) this.#retrying.delete(id);
   }
 
   #forget(evaluation: Evaluation): void {

@@ -4,12 +4,15 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import {
+  ClientHostVolumeConfig,
+  Constraint,
   type Job,
   Job_Dispatch,
   make,
   Overview_Attention,
   ParameterizedJobConfig,
   Resources,
+  VolumeRequest,
 } from '@serai/api';
 import { must } from '#base';
 import { mockBatchJob, mockTask, mockTaskGroup, TestCluster } from '#testing';
@@ -107,12 +110,16 @@ test('a job with a higher priority passes the queue', async (t) => {
   assert.deepEqual(running(cluster, [...ids, 'urgent']), ['urgent']);
 });
 
+async function jobIssues(cluster: TestCluster) {
+  const { Attention } = await cluster.call(Overview_Attention, { Namespace: '*' });
+  return Attention?.Items?.filter(({ Object: of }) => of === 'job') ?? [];
+}
+
 test('a queue is one note on its parent job, and one issue if nothing of it can run', async (t) => {
   const cluster = await oneNode(t);
   await dispatch(cluster, batchJob('convert', 3000), 20);
   await dispatch(cluster, batchJob('giant', 99_000), 3);
-  const { Attention } = await cluster.call(Overview_Attention, { Namespace: '*' });
-  const items = Attention?.Items?.filter(({ Object: of }) => of === 'job') ?? [];
+  const items = await jobIssues(cluster);
   assert.deepEqual(
     items.map(({ Severity, ID, What, Count }) => [Severity, ID, What, Count]),
     [
@@ -121,4 +128,34 @@ test('a queue is one note on its parent job, and one issue if nothing of it can 
     ],
   );
   assert.match(items[0]?.Why ?? '', /cpu/i);
+});
+
+test('dispatches that can never run stay an issue beside those of the same job that are queued', async (t) => {
+  const cluster = await oneNode(t);
+  const ids = await dispatch(cluster, batchJob('convert', 3000), 5);
+  const Constraints = [make(Constraint, { LTarget: '${meta.rack}', Operand: '=', RTarget: 'none' })];
+  await dispatch(cluster, batchJob('convert', 3000, { Constraints }), 1);
+  await finish(cluster, ids[0]);
+  assert.deepEqual(
+    (await jobIssues(cluster)).map(({ Severity, What }) => [Severity, What]),
+    [
+      ['high', "1 dispatched job of convert can't be placed"],
+      ['low', '3 dispatched jobs of convert are queued'],
+    ],
+  );
+});
+
+test('dispatches that take turns at a volume are queued', async (t) => {
+  const cluster = await TestCluster.start(t);
+  await cluster.addNode({
+    HostVolumes: { data: make(ClientHostVolumeConfig, { Name: 'data', Path: '/data' }) },
+  });
+  const AccessMode = 'single-node-single-writer';
+  const Volumes = { data: make(VolumeRequest, { Name: 'data', Type: 'host', Source: 'data', AccessMode }) };
+  const job = batchJob('convert', 100);
+  await dispatch(cluster, { ...job, TaskGroups: job.TaskGroups.map((group) => ({ ...group, Volumes })) }, 3);
+  assert.deepEqual(
+    (await jobIssues(cluster)).map(({ Severity, What }) => [Severity, What]),
+    [['low', '2 dispatched jobs of convert are queued']],
+  );
 });

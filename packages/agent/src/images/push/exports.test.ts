@@ -39,6 +39,22 @@ test('without a writable cache directory, nothing is exported', async () => {
     assert.equal(await BuildExport.take('web', env), undefined);
 });
 
+test('with little free space, only existing exports are used, and with even less they are deleted', async () => {
+  await using home = await mkdtempDisposable(join(tmpdir(), 'serai-exports-'));
+  const isExported = async (key: string, freeGiB: number): Promise<boolean> => {
+    await using taken = await BuildExport.take(
+      key,
+      { XDG_CACHE_HOME: home.path },
+      async () => freeGiB * 1024 ** 3,
+    );
+    if (taken) await writeBlob(taken.directory, 'layer');
+    return taken !== undefined;
+  };
+  assert.ok(await isExported('web', 6));
+  assert.deepEqual([await isExported('api', 4), await isExported('web', 4)], [false, true]);
+  assert.deepEqual([await isExported('web', 1), await isExported('web', 4)], [false, false]);
+});
+
 test('exports are deleted if they are old, abandoned or beyond the size limit, but not while in use', async () => {
   await using root = await mkdtempDisposable(join(tmpdir(), 'serai-exports-'));
   const nowMs = systemClock.nowMs();

@@ -18,11 +18,16 @@ const maxKeptExportBytes = 10 * 1024 ** 3;
 /** Maximum time in milliseconds for which the CLI keeps an exported build that it has not used. */
 const maxKeptExportAgeMs = 14 * 86_400_000;
 
-/** Minimum free space in bytes on the disk of the CLI's cache. With less, a build is not exported there, and is saved instead. */
-const minExportFreeBytes = 5 * 1024 ** 3;
+/** Minimum free space in bytes on the disk of the CLI's cache for the first export of a build. With less, it is saved instead. */
+const minFirstExportFreeBytes = 5 * 1024 ** 3;
+/** Minimum free space in bytes for later exports, which add only what has changed. With less, all exports are deleted. */
+const minExportFreeBytes = 2 * 1024 ** 3;
 
 const blobsPath = 'blobs/sha256';
 const remove = (path: string): Promise<void> => rm(path, { recursive: true, force: true, maxRetries: 3 });
+
+const freeBytesAt = (path: string): Promise<number> =>
+  statfs(path).then(({ bavail, bsize }) => bavail * bsize);
 
 /** Returns a name for a layout that a command uses or deletes. It begins with the time, in case that command is killed. */
 const takenPath = (root: string): string => join(root, `${systemClock.nowMs()}-${systemRandom.uuid()}`);
@@ -41,7 +46,11 @@ export class BuildExport {
   }
 
   /** Takes the layout of the build that `key` names, or an empty one. Returns undefined without a writable cache directory with space. */
-  static async take(key: string, env: EngineOptions['env']): Promise<BuildExport | undefined> {
+  static async take(
+    key: string,
+    env: EngineOptions['env'],
+    measure = freeBytesAt,
+  ): Promise<BuildExport | undefined> {
     const home = env[localPlatform.homeVariable];
     const caches = env['XDG_CACHE_HOME'] || env['LOCALAPPDATA'] || (home && join(home, '.cache'));
     if (!caches || !isAbsolute(caches)) return undefined;
@@ -52,9 +61,14 @@ export class BuildExport {
     );
     try {
       await mkdir(root, { recursive: true, mode: 0o700 });
-      const { bavail, bsize } = await statfs(root);
-      if (bavail * bsize < minExportFreeBytes) return await pruneExports(root, 0).then(() => undefined);
-      await rename(taken.#keptPath, taken.directory).catch(() => mkdir(taken.directory));
+      const freeBytes = await measure(root);
+      if (freeBytes < minExportFreeBytes) return await pruneExports(root, 0).then(() => undefined);
+      try {
+        await rename(taken.#keptPath, taken.directory);
+      } catch {
+        if (freeBytes < minFirstExportFreeBytes) return undefined;
+        await mkdir(taken.directory);
+      }
       await remove(join(taken.directory, 'index.json'));
       return taken;
     } catch {

@@ -28,17 +28,21 @@ export function plainText(line: string): string {
 export function parseAnsi(line: string): readonly AnsiSpan[] {
   if (!control.test(line)) return [{ text: line, style: '' }];
   // Anser prints some other sequences as text, loses the style after the rest, and knows no colons between codes.
-  const styled = line
-    .replace(/\r$/, '')
-    .replace(escapeSequence, (found) => (styleSequence.test(found) ? found.replaceAll(':', ';') : ''));
+  const styled = line.replace(escapeSequence, (found) =>
+    styleSequence.test(found) ? found.replaceAll(':', ';') : '',
+  );
 
   const spans: AnsiSpan[] = [];
+  let hasReturned = false;
   for (const chunk of Anser.ansiToJson(styled, { use_classes: true })) {
-    // Progress bars overwrite the line after a carriage return, so keep only the last state.
-    const start = chunk.content.lastIndexOf('\r') + 1;
-    if (start > 0) spans.length = 0;
-    const text = withoutControls(chunk.content.slice(start));
-    if (text !== '') spans.push({ text, style: classesOf(chunk) });
+    for (const [at, text] of chunk.content.split('\r').map(withoutControls).entries()) {
+      hasReturned ||= at > 0;
+      if (text === '') continue;
+      // Progress bars overwrite the line after a carriage return, so keep only the last state.
+      if (hasReturned) spans.length = 0;
+      hasReturned = false;
+      spans.push({ text, style: classesOf(chunk) });
+    }
   }
   return spans;
 }

@@ -24,6 +24,8 @@ test('ANSI colors are parsed, and other escape sequences are dropped', () => {
   assert.deepEqual(parseAnsi(`${esc}[31m${esc}[Kx`), [{ text: 'x', style: 'ink-red' }]);
   assert.deepEqual(parseAnsi(`${esc}[38:5:114mx`), [{ text: 'x', style: 'ink-green' }]);
   assert.equal(plainText('10 %\r50 %\r100 %'), '100 %');
+  assert.equal(plainText('from a terminal\r\r'), 'from a terminal');
+  assert.equal(plainText(`half\r${esc}[1mdone\r${esc}[0m`), 'done');
   assert.equal(plainText('a\tb\u0000\u009b'), 'a\tb');
   assert.equal(plainText(`cut ${esc}[3`), 'cut ');
 });

@@ -15,7 +15,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { type TestContext, test } from 'node:test';
 
 const launcher = resolve(import.meta.dirname, '../../../../../serai');
@@ -105,6 +105,19 @@ test('an invalid heap limit is rejected with the accepted formats', (t) => {
     assert.ok(error.includes(`SERAI_HEAP is "${value}": it takes megabytes (8192) or a share`), error);
   }
   assert.match(run(t, ['agent'], { SERAI_HEAP: '101%' }).error, /a share is at most 100%/);
+});
+
+test("in the CLI package, Node does not take a command's --env-file for its own", () => {
+  using home = mkdtempDisposableSync(join(tmpdir(), 'serai-launcher-'));
+  const program = join(home.path, 'serai');
+  writeFileSync(program, readFileSync(join(launcher, '../scripts/package/files/cli-launcher')), {
+    mode: 0o755,
+  });
+  mkdirSync(join(home.path, 'dist'));
+  writeFileSync(join(home.path, 'dist/serai.mjs'), 'console.log(...process.argv.slice(2))');
+  const env = { PATH: dirname(process.execPath) };
+  const { stdout, stderr } = spawnSync(program, ['--env-file', 'missing'], { env, encoding: 'utf8' });
+  assert.deepEqual([stdout, stderr], ['--env-file missing\n', '']);
 });
 
 test("Node does not take a command's --env-file for its own", () => {

@@ -108,11 +108,11 @@ function replacedRelease(state: StateReader, source: GitSourceRow): string | und
   const release = decidingRelease(state, source);
   if (!release || release.Time === KnownRelease || release.By === `git:${Name}`) return undefined;
   const isRollback = release.Kind === 'rollback';
-  const fetched = (source.Commits ?? []).map(({ Commit }) => Commit);
-  const sinceApplied = fetched.includes(AppliedCommit)
-    ? fetched.slice(0, fetched.indexOf(AppliedCommit))
-    : fetched;
-  const isOfBranch = release.Commit !== '' && [AppliedCommit, ...sinceApplied].includes(release.Commit);
+  const commits = source.Commits ?? [];
+  const releasedAt = commits.findIndex(({ State }) => State === 'released');
+  const sinceReleased = commits.slice(0, releasedAt < 0 ? undefined : releasedAt).map(({ Commit }) => Commit);
+  // Releasing by hand what the source runs or is about to release undoes nothing.
+  const isOfBranch = release.Commit !== '' && [AppliedCommit, ...sinceReleased].includes(release.Commit);
   if (!isRollback && isOfBranch) return undefined;
   const by = release.By && ` by ${release.By}`;
   return `project ${Project} runs release ${release.Number}, a ${isRollback ? 'rollback' : 'manual release'}${by}, which a release would replace`;

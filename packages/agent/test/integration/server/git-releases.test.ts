@@ -165,6 +165,20 @@ test('a manual release of a commit that was fetched since the applied one does n
   assert.equal((await settle())[0], 'c released');
 });
 
+test('a manual release of an earlier commit holds a source, also after its branch has changed', async (t) => {
+  const { cluster, named, head, settle, put, push } = await start(t);
+  for (const digit of ['a', 'b']) {
+    await push(digit);
+    await settle();
+  }
+  const Commit = 'a'.repeat(40);
+  const byHand = { Job: mockProjectJob(Commit), Items: { web__KEY: 'a' }, Options: { Commit } };
+  await cluster.call(Project_Release, { ...byHand, AuthToken: named.AuthToken });
+  await settle();
+  head.commit = 'c'.repeat(40);
+  assert.equal((await put({ Branch: 'other' }))[0], 'c blocked');
+});
+
 test('an outage stays a problem while its commit is tried again', async (t) => {
   const { cluster, named, head, settle, push } = await start(t);
   await push('a', { State: 'queued', Reason: 'the node is down' });

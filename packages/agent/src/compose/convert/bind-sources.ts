@@ -3,7 +3,7 @@
 
 import { posix } from 'node:path';
 import { AppError } from '#base';
-import { everyCheckout, isSystemPath, isTimeZonePath, legacyFilesDirectory, mountModeKey } from '#model';
+import { isGitSource, isSystemPath, isTimeZonePath, legacyFilesDirectory, mountModeKey } from '#model';
 import type { LocalFile } from '../read/file-access.ts';
 import { type ComposeMount, normalizedTarget } from '../read/values.ts';
 import { hasStaticPorts } from './host-constraint.ts';
@@ -129,7 +129,7 @@ export function recordSource(
   if (place.kind !== 'path' || source.startsWith('/')) return;
 
   const { path } = place;
-  if (context.checkout === everyCheckout && holds !== 'data' && hasFiles(context.localFile(source))) {
+  if (isGitSource(context.checkout) && holds !== 'data' && hasFiles(context.localFile(source))) {
     const ifFiles = readOnly ? `. To use the repository's files instead, give ${source} another name` : '';
     remark(
       `${source} is ${path} on its node, which would not get this commit's files. To keep that directory, mount it by its absolute path${ifFiles}`,

@@ -2,7 +2,7 @@
 // Reads the `build` section of a Compose service. Pure.
 
 import { shellQuote } from '#base';
-import { everyCheckout } from '#model';
+import { isGitSource } from '#model';
 import type { ComposeFileAccess } from '../read/file-access.ts';
 import { keyValuePairs, mappingOf, scalarString, type YamlMapping } from '../read/values.ts';
 import type { ComposeBuild } from './service-context.ts';
@@ -28,7 +28,7 @@ export function isBuilt(
 ): boolean {
   if (build === undefined || build === null) return false;
   if (scalarString(image) === undefined) return true;
-  if (!(prefersBuild || checkout === everyCheckout) || policy === 'always') return false;
+  if (!(prefersBuild || isGitSource(checkout)) || policy === 'always') return false;
   const context = contextOf(build);
   const dockerfile = scalarString(mappingOf(build)['dockerfile']) ?? 'Dockerfile';
   return (

@@ -2,7 +2,7 @@
 // Converts a Compose service's environment. Its values reach the task from the job's variable.
 
 import { AppError } from '#base';
-import { everyCheckout, isTemplateEnvName, unsettableNameError } from '#model';
+import { isGitSource, isTemplateEnvName, unsettableNameError } from '#model';
 import { uniqueItems } from '../read/merge.ts';
 import { keyValuePairs, mappingOf, scalarString, stringMap, type YamlMapping } from '../read/values.ts';
 import { attribute, type HclNode, isNormalized } from './hcl.ts';
@@ -216,7 +216,7 @@ export function serviceVariables(
       context.remark(
         `in ${path}, an unset variable is empty in the value of ${[...incomplete].join(', ')}; for a literal $, put the value in single quotes`,
       );
-    if (!read && !isOptional && context.checkout === everyCheckout)
+    if (!read && !isOptional && isGitSource(context.checkout))
       throw new AppError(
         'invalid',
         `the cluster has no copy of its env_file ${path}: run "serai compose up" once with that file, or list its variables in "environment"`,

@@ -2,7 +2,7 @@
 // Converts a Compose service's configs and secrets. Pure.
 
 import { AppError } from '#base';
-import { everyCheckout } from '#model';
+import { isGitSource } from '#model';
 import type { LocalFile } from '../read/file-access.ts';
 import {
   type ComposeMount,
@@ -117,7 +117,7 @@ export function addSecret(name: string, target: FileTarget, mounts: Mounts): voi
     return;
   }
   const found = localFile(path);
-  if (!found && mounts.context.checkout === everyCheckout)
+  if (!found && isGitSource(mounts.context.checkout))
     throw new AppError(
       'invalid',
       `the secret "${name}" is in ${path}, which the repository lacks. To keep it out of Git, replace its "file" with "environment: NAME", and store its value with "serai compose env set"`,

@@ -3,7 +3,7 @@
 
 import type { Job } from '@serai/api';
 import { AppError } from '#base';
-import { everyCheckout, findServiceGroup, isStoppedGroup, runsOnce, serviceNames } from '#model';
+import { findServiceGroup, isGitSource, isStoppedGroup, runsOnce, serviceNames } from '#model';
 import { type ComposeProject, resolveCompose } from '../convert/convert.ts';
 import { selectServices } from './declared-services.ts';
 import type { ServiceSelection, UpRequest } from './existing-project.ts';
@@ -31,7 +31,7 @@ export function profileSelection(
   job: Job | undefined,
 ): ServiceSelection | undefined {
   if (!job) return undefined;
-  const named = source.checkout === everyCheckout ? withDependencies(source, runningServices(job)) : [];
+  const named = isGitSource(source.checkout) ? withDependencies(source, runningServices(job)) : [];
   const { services, leftOut } = resolveCompose({ ...source, profiles, named }).file;
   const hasOthers = serviceNames(job).some((name) => leftOut.includes(name));
   if (!hasOthers) return undefined;

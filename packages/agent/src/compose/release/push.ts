@@ -15,8 +15,8 @@ import {
   pushLocalImage,
 } from '#images';
 import {
-  everyCheckout,
   findServiceTask,
+  isGitSource,
   parsePushedReference,
   pushedImageName,
   pushedImageOf,
@@ -222,7 +222,7 @@ async function pushChangedFiles(
       const owned =
         listed.kept && !upload.isRecreated ? undefined : await withImageUser(upload, listed.entries);
       const push = async (): Promise<string> => {
-        if (upload.checkout === everyCheckout) await rejectLfsPointers(listed.entries);
+        if (isGitSource(upload.checkout)) await rejectLfsPointers(listed.entries);
         const sent = await withOrigins({ ...listed, entries: owned ?? listed.entries }, upload, env);
         const result = await session.pushing(name, (onProgress) =>
           pushEntries(sent.entries, { client, name, signal, onProgress }),

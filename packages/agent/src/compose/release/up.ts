@@ -2,7 +2,7 @@
 // `compose up`: inspects a project, plans its release, checks that no data is at stake, builds, and applies the plan.
 
 import { allowListAttribute, IngressSettings, make, type Operation, routes, unlessStatus } from '@serai/api';
-import { everyCheckout, tasksOf } from '#model';
+import { isGitSource, tasksOf } from '#model';
 import type { ComposeProject } from '../convert/convert.ts';
 import { checkNoErrors, type Finding, findingsOf, rankedFindings } from '../convert/findings.ts';
 import { localCertificatesNote } from '../convert/traefik.ts';
@@ -99,7 +99,7 @@ async function reviewChange(session: UpSession, inspection: Inspection, { job, s
   const volumes = { used: stack.hostVolumes, existing: inspection.namespaceVolumes };
   const renamed = previous ? [] : await renamedProjectNotes(session, job.ID, volumes);
   await session.confirm([
-    ...otherFiles(record?.Files ?? undefined, request.files, inspection.source.checkout === everyCheckout),
+    ...otherFiles(record?.Files ?? undefined, request.files, isGitSource(inspection.source.checkout)),
     ...(request.isFirstFromGit ? await replacedCopies(stack.uploads) : []),
     ...removedServices(previous, job),
     ...(await writtenDataLeftBehind(session, inspection, job)),

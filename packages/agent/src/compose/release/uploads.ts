@@ -3,7 +3,14 @@
 
 import { AppError, localPlatform } from '#base';
 import { filesId, listFiles, type PackedEntry, type PushResult } from '#images';
-import { everyCheckout, mountModeKey, parsePushedReference, pushedReference, shortDigest } from '#model';
+import {
+  everyCheckout,
+  isGitSource,
+  mountModeKey,
+  parsePushedReference,
+  pushedReference,
+  shortDigest,
+} from '#model';
 import type { Upload } from '../convert/service-context.ts';
 import { isDatabaseDirectory } from '../read/database-directory.ts';
 import type { ReleaseLoss } from './losses.ts';
@@ -17,7 +24,7 @@ export function withOwner(
   { user, isSeed, checkout }: Pick<Upload, 'user' | 'isSeed'> & Partial<Pick<Upload, 'checkout'>>,
   isLinux = localPlatform.runsAgents,
 ): PackedEntry {
-  const hasOwners = isLinux && !(isSeed && checkout === everyCheckout);
+  const hasOwners = isLinux && !(isSeed && isGitSource(checkout));
   if (hasOwners || !entry.local) return { ...entry, ...entry.local };
   const [, uid, gid = '0'] = /^(\d+)(?::(\d+))?$/.exec(user) ?? [];
   if (uid !== undefined) return { ...entry, uid: Number(uid), gid: Number(gid) };

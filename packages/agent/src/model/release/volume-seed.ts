@@ -28,6 +28,9 @@ export type SeedOrigins = Static<typeof SeedOrigins>;
 /** The origin of a path that Git tracks. */
 export const everyCheckout = 'tracked';
 
+/** Whether a checkout is a Git source's, which has only the tracked files, and not a person's. */
+export const isGitSource = (checkout: string | undefined): boolean => checkout === everyCheckout;
+
 /** Returns the part of an upload's tag that says which checkouts have all of its files. */
 export const originTag = (origin: string): string => `-${origin.slice(0, 8)}`;
 

@@ -30,14 +30,13 @@ const skipped = [
 
 /** Slow files, each with the tests that cover it in CI. Names are relative to packages/agent/test. */
 const covered: Readonly<Record<string, readonly string[]>> = {
-  'e2e/restart': ['../src/cli/commands/job/restart', 'e2e/jobs', 'e2e/replay'],
+  'e2e/restart': ['e2e/machines/zero-downtime', 'e2e/jobs', 'e2e/replay'],
   'e2e/seed': ['integration/backup/recipes', 'conformance/backup/databases'],
   'e2e/webapp': ['e2e/vault', 'e2e/docker'],
   'e2e/machines/absence': ['e2e/machines/servers', 'e2e/machines/partition', 'e2e/survive'],
-  'e2e/machines/copy': ['../src/server/nodes/clients/duplicate-agent'],
   'e2e/machines/dependencies': ['integration/server/dependencies', 'hosts/systemd'],
   'e2e/machines/drain': ['integration/server/nodes', 'e2e/machines/zero-downtime'],
-  'e2e/machines/etcd-upgrade': ['e2e/machines/tutorial'],
+  'e2e/machines/etcd-upgrade': ['../src/server/cluster/etcd-upgrade'],
   'e2e/machines/guides': ['e2e/tls-reload', 'e2e/up'],
   'e2e/machines/healing': [
     'e2e/machines/tutorial',
@@ -51,6 +50,7 @@ const covered: Readonly<Record<string, readonly string[]>> = {
   ],
   'e2e/machines/migrate': ['../src/migrate/tls/tls-migration', 'e2e/tls-reload'],
   'e2e/machines/power-cut': [
+    'e2e/up',
     'e2e/all-off',
     'integration/server/old-copy',
     '../src/server/notify/direct-notifier',

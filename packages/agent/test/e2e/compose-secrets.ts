@@ -127,7 +127,7 @@ export async function checkSecrets(
   });
   await t.test('in other flags', { skip: skipUnlessNightly() }, () => useFlags(machine, { cwd, env }));
   await t.test('in any route', () => searchRoutes(machine, viewer));
-  await t.test('in any file', { skip: skipUnlessNightly() }, () => searchFiles(machine, viewer));
+  await t.test('in any file', () => searchFiles(machine, viewer));
 }
 
 /** Passes a marker through the remaining flags that take values from the environment, for the searches that follow. */

@@ -176,9 +176,7 @@ test('a rotation changes only the secret, and a webhook that is off denies it', 
   assert.match(await deliver(), /^401 /);
 });
 
-test('a flood is rate limited, and its denials are audited in few lines', {
-  skip: skipUnlessNightly(),
-}, async () => {
+test('a flood is rate limited, and its denials are audited in few lines', async () => {
   const statuses: string[] = [];
   while (!statuses.includes('429') && statuses.length < 600) {
     const round = Array.from({ length: 10 }, (_, at) =>

@@ -153,7 +153,7 @@ test("a running build's files, which have its arguments, need the right to submi
   await stopped;
 });
 
-test("a cache mount stays, and another namespace's image is no base image", nightly, async () => {
+test("a cache mount stays, and another namespace's image is no base image", async () => {
   await machine.build(shop, 'RUN --mount=type=cache,target=/c test -e /c/of-shop');
   await assert.rejects(machine.build(blog, 'FROM serai.invalid/shop/web'), {
     ...unavailable,
@@ -226,38 +226,32 @@ test('a build on a damaged cache is repeated on an empty one', nightly, async ()
   assert.match(machine.log, /again with an empty cache/);
 });
 
-test(
-  "a Git source's build gets its Compose settings, and neither its password nor its token",
-  nightly,
-  async (t) => {
-    const server = await serveGit(machine.home, { host: '127.0.0.1', login: gitLogin });
-    t.after(() => server.close());
-    await machine.tenant('dev');
-    const repository = new GitShop(machine.host, 'dev');
-    const search =
-      '! grep -rs -e repository-passwor[d] -e [N]OMAD_TOKEN /app /etc /run /proc/*/environ /proc/*/cmdline';
-    const dockerfile = `FROM ${baseImage} AS web\nCOPY . /app\nRUN test ! -e /app/.git && ${search} && grep -h extra /etc/hosts\nFROM scratch\nCOPY missing /`;
-    const build = {
-      dockerfile_inline: dockerfile,
-      target: 'web',
-      labels: { made: 'here' },
-      no_cache: true,
-      pull: true,
-      extra_hosts: ['extra:192.0.2.1'],
-    };
-    const web = { build, init: true, command: 'sleep 999', deploy: { update_config: { monitor: '1s' } } };
-    const commit = repository.push('one', { 'compose.yaml': JSON.stringify({ services: { web } }) });
-    await machine.ok(
-      (await repository.createCommand()).replace('create', `create -build-node=${hostname()}`),
-    );
-    await repository.until(commit, 'released');
-    assert.match(await machine.ok('git status -log=latest dev'), /^192\.0\.2\.1\s+extra/m);
-    assert.notEqual(machine.host.daemon.docker('ps', '--quiet', '--filter=label=made=here'), '');
-    // A later test needs all of the node's memory.
-    await machine.ok('git delete dev');
-    await machine.ok('job stop -namespace=dev -purge -yes shop');
-  },
-);
+test("a Git source's build gets its Compose settings, and neither its password nor its token", async (t) => {
+  const server = await serveGit(machine.home, { host: '127.0.0.1', login: gitLogin });
+  t.after(() => server.close());
+  await machine.tenant('dev');
+  const repository = new GitShop(machine.host, 'dev');
+  const search =
+    '! grep -rs -e repository-passwor[d] -e [N]OMAD_TOKEN /app /etc /run /proc/*/environ /proc/*/cmdline';
+  const dockerfile = `FROM ${baseImage} AS web\nCOPY . /app\nRUN test ! -e /app/.git && ${search} && grep -h extra /etc/hosts\nFROM scratch\nCOPY missing /`;
+  const build = {
+    dockerfile_inline: dockerfile,
+    target: 'web',
+    labels: { made: 'here' },
+    no_cache: true,
+    pull: true,
+    extra_hosts: ['extra:192.0.2.1'],
+  };
+  const web = { build, init: true, command: 'sleep 999', deploy: { update_config: { monitor: '1s' } } };
+  const commit = repository.push('one', { 'compose.yaml': JSON.stringify({ services: { web } }) });
+  await machine.ok((await repository.createCommand()).replace('create', `create -build-node=${hostname()}`));
+  await repository.until(commit, 'released');
+  assert.match(await machine.ok('git status -log=latest dev'), /^192\.0\.2\.1\s+extra/m);
+  assert.notEqual(machine.host.daemon.docker('ps', '--quiet', '--filter=label=made=here'), '');
+  // A later test needs all of the node's memory.
+  await machine.ok('git delete dev');
+  await machine.ok('job stop -namespace=dev -purge -yes shop');
+});
 
 test('a node that is unknown, drained or full is unavailable', nightly, async () => {
   await assert.rejects(machine.build(shop, 'RUN true', { node: 'other' }), unavailable);
@@ -333,32 +327,31 @@ test('a namespace without the network mode bridge can build', nightly, async () 
   assert.match(machine.log, /no network/);
 });
 
-test(
-  'a build ends at the time limit without its caller, and a changed disk size applies',
-  nightly,
-  async () => {
-    await machine.configure('disk_mb = 192\ntimeout = "4s"');
-    await assert.rejects(machine.build(shop, 'RUN sleep 999'), {
-      code: 'invalid',
-      message: /took more than 4s/,
-    });
-    await machine.configure('disk_mb = 192\ntimeout = "20s"');
-    // This caller can't remove its job.
-    const client = Object.create(shop.client, {
-      value: {
-        value: (route: typeof routes.jobs.get, input: never) =>
-          route.name === routes.jobs.deregister.name
-            ? Promise.reject(new Error('dead'))
-            : shop.client.value(route, input),
-      },
-      open: { value: shop.client.open.bind(shop.client) },
-      follow: { value: shop.client.follow.bind(shop.client) },
-    });
-    await machine.build({ ...shop, client }, `COPY --from=${baseImage} /bin/busybox /copy`);
-    await machine.untilIdle();
-    assert.equal(statSync(diskOf('shop')).size, 192 * 2 ** 20);
-  },
-);
+test('a build ends at the time limit', async () => {
+  await machine.configure('disk_mb = 192\ntimeout = "4s"');
+  await assert.rejects(machine.build(shop, 'RUN sleep 999'), {
+    code: 'invalid',
+    message: /took more than 4s/,
+  });
+});
+
+test('a build ends without its caller, and a changed disk size applies', nightly, async () => {
+  await machine.configure('disk_mb = 192\ntimeout = "20s"');
+  // This caller can't remove its job.
+  const client = Object.create(shop.client, {
+    value: {
+      value: (route: typeof routes.jobs.get, input: never) =>
+        route.name === routes.jobs.deregister.name
+          ? Promise.reject(new Error('dead'))
+          : shop.client.value(route, input),
+    },
+    open: { value: shop.client.open.bind(shop.client) },
+    follow: { value: shop.client.follow.bind(shop.client) },
+  });
+  await machine.build({ ...shop, client }, `COPY --from=${baseImage} /bin/busybox /copy`);
+  await machine.untilIdle();
+  assert.equal(statSync(diskOf('shop')).size, 192 * 2 ** 20);
+});
 
 test('another node builds too, and is unavailable while it is down', nightly, async () => {
   const kill = await machine.addNode();

@@ -440,17 +440,25 @@ test('a second server joins and leaves, and the first continues alone and migrat
   ]);
   await joiner.ok('namespace apply -description=of-both both');
 
-  await t.test('a server that is left waiting for the other gets its context', async () => {
-    await Promise.all([user.ok('down'), joiner.ok('down')]);
-    rmSync(join(joiner.directory, 'home/.config/serai'), { recursive: true });
-    assert.match((await joiner.ok(`up -data-dir=${joiner.data}`)).stdout, /waiting for the other servers/);
-    await user.ok('up');
-    await eventually(
-      'its commands work',
-      waitTimeoutMs,
-      async () => (await joiner.serai(['var', 'list'])).code === 0 || undefined,
-    );
-  });
+  await t.test(
+    'a server that is left waiting for the other gets its context, and says why it waits',
+    async () => {
+      await Promise.all([user.ok('down'), joiner.ok('down')]);
+      rmSync(join(joiner.directory, 'home/.config/serai'), { recursive: true });
+      assert.match((await joiner.ok(`up -data-dir=${joiner.data}`)).stdout, /waiting for the other servers/);
+      await eventually(
+        'it answers from its copy of the state',
+        waitTimeoutMs,
+        async () => /two has no quorum/.test((await joiner.serai(['attention'])).stdout) || undefined,
+      );
+      await user.ok('up');
+      await eventually(
+        'its commands work',
+        waitTimeoutMs,
+        async () => (await joiner.serai(['var', 'list'])).code === 0 || undefined,
+      );
+    },
+  );
 
   const leave = ['down', '-leave', `-data-dir=${joiner.data}`];
   assert.doesNotMatch((await joiner.ok(leave)).stderr, /did not leave the cluster/);

@@ -54,10 +54,12 @@ async function scene(t: TestContext, isDump = false) {
   return { sh, pack, unpack };
 }
 
-test('a copy equals the volume, follows no link on either side, and needs its end', { skip }, async (t) => {
+test('a copy equals the volume, stays inside it, follows no link, and needs its end', { skip }, async (t) => {
   const { sh, pack, unpack } = await scene(t);
   const archive = await pack('.');
   await assert.rejects(pack('link/secret'), /has no "link\/secret"/);
+  await assert.rejects(pack('../host/secret'), /has no/);
+  await assert.rejects(pack('a\0'), /is not a path/);
 
   sh('mkdir copy; ln -s ../host copy/photos; ln -s ../host/secret copy/note');
   await unpack(archive, '.', 'copy');
@@ -68,14 +70,12 @@ test('a copy equals the volume, follows no link on either side, and needs its en
   await assert.rejects(unpack(archive.subarray(0, -tarEnd.length), '.', 'cut'), /ends too early/);
 });
 
-test('a path stays inside its volume, and lost data fails the copy', { skip: slow }, async (t) => {
+test('a path selects a part of the volume, and lost data fails the copy', { skip: slow }, async (t) => {
   const { sh, pack, unpack } = await scene(t);
   for (const path of ['/photos/é [1].jpg', 'photos/', 'photos/empty'])
     await unpack(await pack(path), path, '.');
   sh('cmp *.jpg data/photos/*.jpg; diff -r photos data/photos; rmdir empty');
   await assert.rejects(pack('link'), /is a symlink/);
-  await assert.rejects(pack('../host/secret'), /has no/);
-  await assert.rejects(pack('a\0'), /is not a path/);
 
   sh('for file in $(find target/data -size +100k); do shred -f -x -n 1 $file; done');
   const chunks: Buffer[] = [];

@@ -144,11 +144,11 @@ export function rawExecExposures(state: StateReader, nowMs: number): RawExecExpo
   });
 }
 
-/** Lists the namespaces that allow raw_exec in confined jobs. */
+/** Lists the namespaces that allow raw_exec in confined jobs, each with the command that withdraws that permission. */
 export function rawExecGrants(state: StateReader): NonNullable<ClusterFacts['rawExecGrants']> {
   return [...state.list('namespaces')].filter(grantsRawExec).map((namespace) => {
     const drivers = namespace.Capabilities?.EnabledTaskDrivers ?? [];
-    // An empty list would allow every other driver.
+    // Replace raw_exec instead of removing it, since an empty list would allow every other driver.
     const others = drivers.map((name) => (name === 'raw_exec' ? 'exec' : name));
     return { namespace: namespace.Name, withdrawal: enableDriversCommand(namespace, others) };
   });

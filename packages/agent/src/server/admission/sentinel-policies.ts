@@ -80,7 +80,7 @@ function variantsOf(job: Job): Job[] {
     return { ...task, User: User || task.User, Config };
   };
   const most = tasksOf(job).reduce((count, task) => Math.max(count, elevatedCommandsOf(task).length), 0);
-  // A job with more is invalid.
+  // A valid task has at most `maxTaskCommands` of each of the two kinds.
   const copies = Array.from({ length: Math.min(most, 2 * maxTaskCommands) }, (_, at) => ({
     ...job,
     TaskGroups: (job.TaskGroups ?? []).map((group) => ({

@@ -30,13 +30,14 @@ import {
   requirePlannedNamespace,
 } from './kind.ts';
 
-/** Holds a Git source's write if `serai apply` would ask a person about it. */
+/** Holds back a Git source's write that loses or weakens something, which `serai apply` would ask a person to confirm. */
 function holdForConsent(
   { state, commit }: Planning,
   Kind: 'namespace' | 'policy',
   wanted: Namespace | ACLPolicy,
 ): Difference | undefined {
-  if (commit === '') return undefined;
+  const isFromGit = commit !== '';
+  if (!isFromGit) return undefined;
   const losses = unnamedLosses(state, {
     Kind,
     Name: wanted.Name,
@@ -48,12 +49,12 @@ function holdForConsent(
   return { Action: 'hold', Details: [`${losses.join('; ')}. To accept this, run "serai ${command} <file>"`] };
 }
 
-/** Keeps an object whose deletion needs a person's consent. Call it when the step runs, since earlier ones prune what refers to it. */
+/** Rejects a deletion that also removes or weakens other objects. Call it when its step runs: earlier ones prune those. */
 function rejectUnnamedLosses({ context, guard }: Planning, Kind: 'namespace' | 'policy', Name: string): void {
-  const change = { Kind, Name, Cascade: false, Spec: '' };
+  const deletion = { Kind, Name, Cascade: false, Spec: '' };
   const losses = unnamedLosses(
     context.store.snapshot(),
-    change,
+    deletion,
     cascadeOf(context, { Cascade: true }, guard),
   );
   const command = Kind === 'policy' ? 'acl policy delete' : 'namespace delete';

@@ -136,8 +136,8 @@ const newSource = (tx: Tx, Name: string): GitSource =>
     ...(areServersUpgraded(tx) && { Compose: make(GitCompose, {}) }),
   });
 
-/** Lets a source that has released nothing find out again what its files are, once it follows other ones. */
-function undecided(source: GitSourceRow, { URL, Branch, Path }: GitSourceSpec): GitSourceRow {
+/** Forgets a source's commits and detected Compose project if its URL, branch or path changes before its first release. */
+function resetIfRetargeted(source: GitSourceRow, { URL, Branch, Path }: GitSourceSpec): GitSourceRow {
   const { Commits, Project: _project, KnownRelease: _known, ...rest } = source;
   const isSame = URL === source.URL && Branch === source.Branch && Path === source.Path;
   return isSame || source.KnownRelease || Commits?.some(({ OperationID }) => OperationID) ? source : rest;
@@ -180,7 +180,7 @@ async function putSource(
       // They may have been set since the source was read.
       const { Values, Webhook } = stored ? openGitSecrets(keyring, stored) : {};
       const row = {
-        ...(stored ? undecided(stored, spec) : newSource(tx, Name)),
+        ...(stored ? resetIfRetargeted(stored, spec) : newSource(tx, Name)),
         ...settings,
         // Another branch need not descend from what was applied.
         ...((before?.URL !== spec.URL || before.Branch !== spec.Branch) && { AppliedCommit: '' }),

@@ -81,6 +81,7 @@ export function settleGitRelease({ keyring, clock }: ApplyContext, tx: Tx, name:
 
   const project = findProject(tx, source.Namespace, source.Project ?? '');
   const own = project?.Releases.find(({ OperationID }) => OperationID === commit.OperationID);
+  // With `others-unhealthy`, the release is in effect, and only services that it did not change are unhealthy.
   const isReleased = operation?.Status === 'succeeded' || operation?.Data.Cause === 'others-unhealthy';
   const { Error: error = 'its operation no longer exists', UndoError = '' } = operation ?? {};
   const lines = (operation?.Log ?? []).map(({ Text }) => `    ${Text}\n`);
@@ -95,6 +96,7 @@ export function settleGitRelease({ keyring, clock }: ApplyContext, tx: Tx, name:
 
   const secrets = openGitSecrets(keyring, source);
   const stored = new Map(currentRelease(project)?.Inputs.Values);
+  // The source holds values for its first release. Drop those that the project now stores itself.
   const Values = Object.fromEntries(
     Object.entries(secrets.Values ?? {}).filter(([each]) => !stored.has(each)),
   );

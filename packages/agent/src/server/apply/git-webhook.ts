@@ -32,7 +32,7 @@ export function gitWebhookEndpoints(context: ApplyContext): readonly Endpoint[] 
   ];
 }
 
-/** Leaves the source's ModifyIndex and commits as they are, so that no sync or build starts over. */
+/** Enables or disables a webhook, and returns its secret only if that is new. ModifyIndex stays, so no build starts over. */
 function setWebhook(
   { keyring, random }: ApplyContext,
   tx: Tx,

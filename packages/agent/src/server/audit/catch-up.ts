@@ -51,7 +51,10 @@ export function silenceText({ peer }: OtherServer, error: unknown): string {
 /** Which counts of repeats the servers write first: none, all but those of routine reads, or all. */
 export type Flush = 'none' | 'repeats' | 'all';
 
-/** Copies what the other servers have. Returns all gaps of this server's copy afterward. */
+/**
+ * Copies the other servers' audit logs, after each has written the pending counts that `flush` selects. Returns the periods
+ * that this server's copy still lacks.
+ */
 export async function catchUp(context: AuditContext, flush: Flush, signal: AbortSignal): Promise<Gap[]> {
   const { clock, auditReplica, serverEvidence } = context;
   const log = evidenceLogOf(context);

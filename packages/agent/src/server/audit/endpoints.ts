@@ -35,7 +35,7 @@ const maxAuditPageSize = 5_000;
 
 /** Returns the RPC endpoints of the cluster's audit log. */
 export function auditEndpoints(context: AuditContext): readonly Endpoint[] {
-  const run = context.clock.nowIso();
+  const startedAt = context.clock.nowIso();
   return [
     endpoint(Audit_Search, async (args, { signal }) => {
       const Page = await search(context, args, signal);
@@ -50,7 +50,7 @@ export function auditEndpoints(context: AuditContext): readonly Endpoint[] {
       const Faults = [...(report.Faults ?? []), ...(await differencesFrom(context, Server, Files))];
       return { Report: { ...report, Faults }, Files: evidenceLogOf(context).store.segments.map(endOf) };
     }),
-    endpoint(Audit_ListFiles, (args, { signal }) => listFiles(context, args, { run, signal })),
+    endpoint(Audit_ListFiles, (args, { signal }) => listFiles(context, args, { run: startedAt, signal })),
     endpoint(Audit_ReadFile, async ({ Name, Offset }) => ({
       Lines: await evidenceLogOf(context).store.readSigned(Name, Offset),
     })),
@@ -69,10 +69,11 @@ function recordReport(
   const state = store.snapshot();
   const relay = state.node(NodeID)?.Name || NodeID;
   serverEvidence?.requireWritable();
+  const isAwaited = false;
   for (const event of (Events ?? []).slice(0, maxReportedEvents)) {
     const token = aclToken(state, event.AccessorID);
     const known = { ...event, Object: event.Object || relay, Users: token ? usersOf(token) : null };
-    void serverEvidence?.write(reportedDecision(known, relay), false);
+    void serverEvidence?.write(reportedDecision(known, relay), isAwaited);
   }
 }
 

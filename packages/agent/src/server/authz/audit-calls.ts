@@ -57,13 +57,13 @@ export function withSource<Args>(
   args: Args,
   isFromServer: boolean,
 ): Args {
-  const given = sourceOf(args);
-  if (rpc.origin === 'local' || isFromServer || (!given && method.access.audit === 'none')) return args;
+  const claimed = sourceOf(args);
+  if (rpc.origin === 'local' || isFromServer || (!claimed && method.access.audit === 'none')) return args;
   const { certificate = '', holder = '' } = certificateOf(rpc);
   const isAgent = !rpc.peer || rpc.peer.roles.some(({ role }) => role !== 'cli');
   const Via =
-    given && isAgent
-      ? { ...given, Relay: holder || rpc.remoteAddress, IsRecorded: false }
+    claimed && isAgent
+      ? { ...claimed, Relay: holder || rpc.remoteAddress, IsRecorded: false }
       : make(CallSource, { Address: rpc.remoteAddress, Certificate: certificate, Holder: holder });
   return { ...args, Via };
 }

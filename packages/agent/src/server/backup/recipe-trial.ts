@@ -14,7 +14,10 @@ export const needsRecipeTrial = (source: Source): boolean =>
   withoutUnprovenRecipe(source).mode === 'freeze' &&
   Boolean(source.row.Database ?? source.row.Backoff);
 
-/** Has a volume's node dump its database and restore that on the side, and records the outcome. Returns why it couldn't, or ''. */
+/**
+ * Tests a database's recipe (its dump and restore commands): the volume's node dumps it and restores that on the side.
+ * Records the outcome. Returns why the test could not run, or '' if it ran, even if the dump did not restore.
+ */
 export async function tryRecipe(run: BackupRun, { row, nodeId }: Source): Promise<string> {
   const label = labelOf(row);
   const order = {

@@ -63,7 +63,10 @@ export function withBackup({ row, policy }: Source, backup: RecordedBackup): Bac
   return { ...next, Shrinks: [shrink, ...shrinksOf(row).slice(1 - maxKeptShrinks)] };
 }
 
-/** Returns what a backup's findings change in its volume's record. A new basis needs a rehearsal, and ends a proof. */
+/**
+ * Returns what a backup's result changes in its volume's record. `Basis` is a digest of what a restore depends on, such as
+ * the image. If it changes, a test restore is due (`ChangedMs`), and the one that a dump has passed no longer counts.
+ */
 export function findingsChange(
   row: BackupSourceRow,
   { Problem = '', Database, Basis, Mode }: Partial<BackupOrderResult>,

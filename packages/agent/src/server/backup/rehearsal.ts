@@ -127,7 +127,7 @@ async function rehearse(run: Run): Promise<void> {
   if (obstacle) throw new AppError('unavailable', `${labelOf(withBackupName(source.row))}: ${obstacle}`);
 }
 
-/** Has a node restore a volume's newest backup into scratch space, and records the outcome beside a trial's obstacle. */
+/** Test-restores a volume's newest backup and records the outcome. `obstacle` is why its recipe could not be tested, or ''. */
 async function rehearseBackup(run: Run, source: Source, obstacle: string): Promise<void> {
   const { clock } = run.context;
   const label = labelOf(withBackupName(source.row));
@@ -141,6 +141,7 @@ async function rehearseBackup(run: Run, source: Source, obstacle: string): Promi
     const { message } = AppError.from(error);
     if (backupFaultOf(error) === 'not-restorable') {
       const RehearsalError = `backup ${backup.ID} could not be restored: ${message}`;
+      // The repository may be damaged, unless it was verified shortly before this rehearsal.
       const isSuspect = source.row.VerifiedMs < (source.row.RehearsedMs ?? 0) - recentCheckMs;
       await record({
         RehearsalError,

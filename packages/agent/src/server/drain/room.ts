@@ -23,7 +23,7 @@ export function withoutRoom(
 ): Map<string, CapacityReport> {
   const lacksReplacement = (alloc: Allocation): boolean =>
     !replacementsOf(state, alloc).some(({ DeploymentStatus }) => !DeploymentStatus?.Canary);
-  // A reboot has already listed the allocations that stay.
+  // Skip nodes that drain for a reboot, which has already listed the allocations that stay.
   const asking = candidates.filter((alloc) => {
     const node = state.node(alloc.NodeID);
     return node && !hasRebootDrain(node) && lacksReplacement(alloc);
@@ -34,6 +34,7 @@ export function withoutRoom(
   const ahead = others.filter(
     (alloc) => alloc.DesiredTransition.Migrate && !isServerTerminal(alloc) && lacksReplacement(alloc),
   );
+  // The placement is only simulated, so it gets a fixed seed and clock.
   const deps = { random: seededRandom(1), nowNs: () => 0, region };
   const request = { state, deps, allocs: [...ahead, ...asking], leaving: new Set<string>(), preempts: true };
   return new Map(
@@ -43,7 +44,7 @@ export function withoutRoom(
   );
 }
 
-/** Whether a node would take an allocation if it had more free. The port that its other instances have stays taken. */
+/** Whether more free capacity would let a node take an allocation. A port conflict with its own group doesn't count. */
 function lacksCapacity({ Job: job, TaskGroup: name }: Allocation, room: CapacityReport): boolean {
   const hasSiblings = (findTaskGroup(job, name)?.Count ?? 0) > 1;
   return (

@@ -17,8 +17,9 @@ export function holdersOf(name: string, values: ProjectValues, present = ''): st
   return values.copies.flatMap(([holder, each]) => (each === name && holdsIt(holder) ? holder : []));
 }
 
-/** @throws AppError `conflict` if the `text` of a copy differs from the value that was set */
+/** @throws AppError `conflict` if `holder`, a variable or env file, embeds another `text` for `name` than `env set` gave it */
 export function checkCopy([holder, name]: Copies[number], values: ProjectValues, text?: string): void {
+  // A holder that was set itself overrides what it embeds.
   if ((setValue(values, name) ?? text) === text || setValue(values, holder) !== undefined) return;
   throw new AppError(
     'conflict',
@@ -26,7 +27,10 @@ export function checkCopy([holder, name]: Copies[number], values: ProjectValues,
   );
 }
 
-/** Checks the copies in a release's files, and returns all that its job has. `items` are those that the files have. */
+/**
+ * Returns a release's copies: pairs of a holder (a variable or mounted env file) and a name whose value it embeds. Those of
+ * holders in the release's files (`items`) are checked against `env set`. Those of other holders in use are kept.
+ */
 export function releasedCopies(
   job: Job,
   items: ReadonlyMap<string, string>,

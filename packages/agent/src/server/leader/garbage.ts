@@ -365,7 +365,7 @@ function holdsVolumeClaim(state: StateReader, alloc: AllocOutline, job: Job): bo
 /** Whether an allocation is the only record of which node has a volume's data. Its node is kept with it. */
 function locatesData(state: StateReader, { ID, Name, TaskGroup }: AllocOutline, job: Job): boolean {
   const own = findTaskGroup(job, TaskGroup);
-  // Its group may have another name now.
+  // Its group may have been renamed. The record of a moved (`Generation` > 0) or backed-up Docker volume names the node itself.
   return (own ? [own] : (job.TaskGroups ?? [])).some((group) => {
     const user = { job, group, name: allocName(job.ID, group.Name, allocIndex(Name)) };
     return volumeUses(job, group, user.name).some(
@@ -386,7 +386,7 @@ function isDiskAwaited(state: StateReader, alloc: AllocOutline, job: Job): boole
   );
 }
 
-/** Whether an allocation has the last disk that a canary has set aside for an instance which still exists. */
+/** Whether an allocation has the newest sticky disk that stayed behind when a canary replaced it, and its instance exists. */
 function hasLatestSetAsideDisk(state: StateReader, alloc: AllocOutline, job: Job): boolean {
   if (!keepsDisk(findTaskGroup(job, alloc.TaskGroup)) || !isDiskSetAside(state.alloc(alloc.ID))) return false;
   const later = state

@@ -40,7 +40,7 @@ export async function finishMigrations(context: LeaderContext): Promise<boolean>
   return !isRaised;
 }
 
-/** A failed server counts too, and so does a member of etcd that gossip has not seen since this server started. */
+/** Whether all servers know the current schema, including failed ones and members of etcd that gossip has not seen yet. */
 async function areAllServersUpgraded({ servers, stateMembers, options }: LeaderContext): Promise<boolean> {
   const upgraded = servers.members.filter((peer) => (peer.schemaVersion ?? 0) >= currentSchemaVersion);
   if (upgraded.length < servers.members.length) return false;

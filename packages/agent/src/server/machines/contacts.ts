@@ -26,6 +26,7 @@ export function contactEndpoints(context: MachineContext): readonly Endpoint[] {
   return [
     endpoint(Machine_ServerAddresses, (_args, { guard }) => {
       const isManager = guard.allows({ on: 'management' });
+      // Any ACL token may list the servers. Other callers, such as tasks, are denied.
       if (options.acl.enabled && !isManager && guard.caller.kind !== 'token')
         guard.demand({ on: 'management' });
       const Servers = serverEntries(context)

@@ -104,14 +104,15 @@ function effectOnVolume(state: StateReader, { ID, Namespace, Name }: HostVolume)
 const tokensOf = (state: StateReader, serverId: string): string[] =>
   [machineTokenId(serverId), serverId].filter((id) => aclToken(state, id));
 
+/** Describes what the removal of a server does to the ACL tokens that its machine holds. */
 function effectsOnTokens(state: StateReader, serverId: string): string[] {
   const own = tokensOf(state, serverId);
   const effects = own.length > 0 ? ['deletes the management token of its CLI'] : [];
   const holder = findCertSubject(state, 'server', serverId);
-  const former = holder && operatorToken(state, holder);
-  if (former && !own.includes(former))
+  const tokenOnDisk = holder && operatorToken(state, holder);
+  if (tokenOnDisk && !own.includes(tokenOnDisk))
     effects.push(
-      `keeps the bootstrap token, which an earlier release may have stored on its disk. Replace it with "serai acl token rotate ${former}"`,
+      `keeps the bootstrap token, which an earlier release may have stored on its disk. Replace it with "serai acl token rotate ${tokenOnDisk}"`,
     );
   return effects;
 }

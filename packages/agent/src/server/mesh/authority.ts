@@ -207,7 +207,7 @@ export async function issueMeshLeaf(
   return await signMeshLeaf(issuer, { ...request, publicKey }, context);
 }
 
-/** Records that a root has signed for a holder that doesn't report its renewals. Runs on the leader. */
+/** Records that a root CA has signed for something other than a node, so it can't be retired early. Runs on the leader. */
 export async function recordOutsideHolder(context: Context, rootId: string): Promise<void> {
   if (!stored(context)?.NodeOnlyRootIDs?.includes(rootId)) return;
   await context.writes.write('update mesh CA', (tx) => {

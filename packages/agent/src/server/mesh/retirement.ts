@@ -14,7 +14,7 @@ interface Context extends CoreContext {
   readonly ingressNodes: { haveApplied(state: StateReader, index: number): boolean };
 }
 
-/** Removes the old roots that no holder needs. Returns whether one still waits for holders. Runs on the leader. */
+/** Removes old root CAs that signed only for nodes, once those have renewed. Returns whether to retry. Runs on the leader. */
 export async function retireMeshRoots(context: Context): Promise<boolean> {
   const { store, writes, clock, log } = context;
   const state = store.snapshot();
@@ -38,7 +38,7 @@ export async function retireMeshRoots(context: Context): Promise<boolean> {
   return !isSaved;
 }
 
-/** A node that doesn't report has not switched. Nobody knows when a native service loads its certificate. */
+/** Whether all nodes report that they use only the active root. Never with a Connect-native service, which doesn't report. */
 function haveAllSwitched(context: Context, state: StateReader, active: MeshRoot): boolean {
   if (!context.ingressNodes.haveApplied(state, active.CreateIndex)) return false;
 

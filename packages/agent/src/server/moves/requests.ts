@@ -115,8 +115,9 @@ export function chooseBackup(state: StateReader, source: Source, wanted: string)
 }
 
 /**
- * A dump is loaded into an empty database that the job's present settings set up, which may differ from its source, as
- * in needing no password. @throws AppError if nobody has chosen that, and a newer backup of the files exists
+ * Rejects restoring an older dump if the database's image or settings have changed since its last test restore, and the
+ * newest backup is of its files. The dump would load into a database that today's settings set up, perhaps without a
+ * password. A job that asks for dumps has accepted that. @throws AppError `conflict`
  */
 function requireProvenLoad(state: StateReader, row: BackupSourceRow, dump: RecordedBackup): void {
   if (!row.IsProofOutdated || row.Backups[0]?.Mode === 'dump') return;

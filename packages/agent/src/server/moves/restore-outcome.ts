@@ -55,7 +55,7 @@ export function recordRestore(
 /** Begins the lock that the restores of one seed share. */
 export const seedLockPrefix = 'seed/';
 
-/** Cancels the restores of a seed that are queued behind one that did not succeed. */
+/** After a restore that did not succeed, cancels the later ones of the same seed, which copies one job's volumes to another. */
 export function cancelRestOfSeed(tx: Tx, ended: OperationRow): void {
   const lock = ended.Locks.find((each) => each.startsWith(seedLockPrefix));
   for (const { ID, Sequence } of lock ? openOperations(tx, lock) : [])

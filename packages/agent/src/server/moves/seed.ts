@@ -127,16 +127,17 @@ function chooseSeed({ to, from }: SeedPair): RecordedBackup {
   );
 }
 
-/** @throws AppError unless the request names each volume whose passwords, if it has any, no recipe replaces */
-function requireNamed(pairs: readonly SeedPair[], asIs: readonly string[]): void {
-  const keepsPasswords = (pair: SeedPair): boolean => {
+/** @throws AppError unless the user has accepted each volume that would be copied along with any passwords in it */
+function requireNamed(pairs: readonly SeedPair[], acceptedNames: readonly string[]): void {
+  // A built-in recipe loads a dump with the target's passwords. Copied files or a job's own commands may bring the source's.
+  const keepsTargetPasswords = (pair: SeedPair): boolean => {
     const block = backupBlockOf(pair.to.use);
     return chooseSeed(pair).Mode === 'dump' && (block?.Mode !== 'dump' || Boolean(recipeCommands(block)));
   };
   const names = pairs
-    .filter((pair) => !keepsPasswords(pair))
+    .filter((pair) => !keepsTargetPasswords(pair))
     .map(({ from: { row } }) => unqualifiedVolumeName(row.Name, row.Namespace));
-  if (names.every((name) => asIs.includes(name))) return;
+  if (names.every((name) => acceptedNames.includes(name))) return;
   throw new AppError(
     'conflict',
     `without a recipe, a volume is copied with any passwords in it, which then work in the target. To accept that, add ${names.map((name) => `-as-is=${name}`).join(' ')}`,
@@ -155,7 +156,7 @@ function prepareLoad(tx: Tx, { to: { source, use }, from }: SeedPair, dump: Reco
     );
 }
 
-/** Starts the restores, all or none. They run one after another, since their volumes may share a task. */
+/** Starts to restore each source's backup into its target, all or none. They run in turn, since volumes may share a task. */
 export function startSeeding(
   tx: Tx,
   {
@@ -171,12 +172,14 @@ export function startSeeding(
   },
   stamp: Stamp,
 ): BackupOperation[] {
+  // `asIs` names the volumes that the user lets be copied with any passwords in them.
   requireNamed(pairs, asIs);
   const lock = `${seedLockPrefix}${stamp.uuid()}`;
-  // Only its node can tell whether a dump loads, and a failure cancels the restores after it.
+  // Dumps go first: only a node can tell whether one loads, and a failure cancels the restores after it.
   const { dumps = [], files = [] } = Object.groupBy(pairs, (pair) =>
     chooseSeed(pair).Mode === 'dump' ? 'dumps' : 'files',
   );
+  const bestNode = '';
   return [...dumps, ...files].map((pair) => {
     const backup = chooseSeed(pair);
     if (backup.Mode === 'dump') prepareLoad(tx, pair, backup);
@@ -184,7 +187,7 @@ export function startSeeding(
     const copyOf = { id: pair.from.row.ID, lock };
     const { ID } = startRelocation(
       tx,
-      { context, sources, wanted: '', backup: backup.ID, copyOf, by: guard.caller },
+      { context, sources, wanted: bestNode, backup: backup.ID, copyOf, by: guard.caller },
       stamp,
     );
     return asBackupOperation(must(tx.get('operations', ID), 'operation'));

@@ -22,10 +22,11 @@ export function stopForTrial(tx: Tx, { nowNs }: Stamp): void {
   }
 }
 
-/** Whether a group is only a database with a dump, and at most its mesh proxy. */
+/** Whether a group has only databases that are backed up as dumps, and mesh proxies, which are the tasks with a `Kind`. */
 function loadsDump(tx: Tx, job: Job, group: TaskGroup): boolean {
   if (job.Type !== 'service' || group.Count === 0) return false;
-  const databases = volumeUses(job, group, '[0]').flatMap((use) =>
+  const firstInstance = '[0]';
+  const databases = volumeUses(job, group, firstInstance).flatMap((use) =>
     backupBlockOf(use)?.Mode === 'dump' ||
     dumpedVolumes(tx, job.Namespace, use).some(({ Backups }) => Backups[0]?.Mode === 'dump')
       ? use.task.Name
@@ -36,7 +37,7 @@ function loadsDump(tx: Tx, job: Job, group: TaskGroup): boolean {
   );
 }
 
-/** Stops a job. A tagged version keeps it from being garbage collected, which a job's runs may be. */
+/** Stops a job, and tags a version so that it is not garbage collected. Periodic and dispatched children get no tag. */
 function stopAndKeep(
   tx: Tx,
   { Namespace: namespace, ID: jobId, Version, ParentID }: Job,

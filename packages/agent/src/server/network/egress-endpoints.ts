@@ -24,6 +24,7 @@ export const serverFacts = ({
   ports: options.agentPorts ?? [],
 });
 
+/** Blocks until a node's outbound rules differ from the digest that it sent. On a timeout, the reply has no `View`. */
 async function awaitView(
   context: NetworkContext,
   args: Args<typeof Network_GetEgress>,
@@ -40,6 +41,7 @@ async function awaitView(
       return { ...queryMetaAt(state.index), Digest, View: Digest === args.Digest ? null : View };
     const waiting = { ...args, MinQueryIndex: state.index, MaxQueryTime: leftMs * 1e6 };
     await query(context, { args: waiting, rpc }, (now, watch) => {
+      // Other nodes and their allocations matter only while this node has an allocation with outbound rules.
       if (isInUse(View)) watch.table(...tables);
       else watch.table('namespaces', 'schema').assigned(args.NodeID);
       return { index: now.tableIndex(...tables), value: {} };

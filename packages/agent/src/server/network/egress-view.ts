@@ -63,6 +63,7 @@ function shared<T>(): (state: StateReader, key: string, compute: () => T) => T {
 const sharedPorts = shared<NamespacePorts>();
 const sharedMachines = shared<Pick<EgressView, 'NodeAddresses' | 'Ingresses'>>();
 
+/** Returns the host ports of a namespace's allocations. Those on loopback are listed by node, and the others once for all. */
 function portsOfNamespace(state: StateReader, namespace: string): NamespacePorts {
   const ports = [...state.jobs({ namespace })]
     .flatMap(({ ID }) => [...state.allocOutlinesIncludingPurged(namespace, ID)])
@@ -109,6 +110,7 @@ function policyOf(state: StateReader, Namespace: string, onNode: readonly AllocO
 const publicAddressesOf = ({ Attributes }: Node): string[] =>
   (Attributes?.[publicAddressesAttribute] ?? '').split(',', maxPublicAddresses).filter(isPlainAddress);
 
+/** Returns the addresses and ports of the ingress nodes: their HTTP and HTTPS ports, and those of TCP routes. */
 function ingressesOf(state: StateReader, serverPorts: readonly number[]): EgressView['Ingresses'] {
   // A route can name a port that the ingress can't listen on, because a server has it.
   const ofRoutes = [...state.list('ingressHosts')]
@@ -147,6 +149,7 @@ export function egressView(state: StateReader, nodeId: string, servers: ServerFa
     Policies,
     ServerPorts: servers.ports.filter((port) => port > 0),
   };
+  // A node without an allocation that has outbound rules needs no addresses.
   if (!isInUse(view)) return { ...view, NodeAddresses: null, Ingresses: null };
   return { ...view, ...sharedMachines(state, servers.hosts.join(), () => machinesOf(state, servers)) };
 }

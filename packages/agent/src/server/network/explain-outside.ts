@@ -53,6 +53,7 @@ export function judgeOutside(
     : verdict;
 }
 
+/** Returns whether the outbound rules let an allocation connect to an IP address and port, and the reason. */
 function judgeAddress(
   state: StateReader,
   alloc: Allocation,

@@ -56,7 +56,7 @@ export function nodeReadEndpoints(context: NodeContext): readonly Endpoint[] {
   ];
 }
 
-/** With its whole job in each allocation, a reply grows with the square of that job's groups. */
+/** Reduces an allocation's job to its identity. With whole jobs, a reply grows with the square of a job's groups. */
 function withBriefJob(alloc: Allocation): Allocation {
   if (!alloc.Job) return alloc;
   const { ID, Namespace, Type, Version } = alloc.Job;

@@ -9,7 +9,10 @@ import type { CoreContext } from '../core/context.ts';
 import { type Endpoint, endpoint } from '../core/endpoint.ts';
 import { query } from '../core/query.ts';
 
-/** Returns the endpoint of `Node.GetOutdatedContainers`. With a `MinQueryIndex` of 1, it waits until there is one. */
+/**
+ * Returns the endpoint that reports which of a node's stopped containers no allocation will start again. They are identified
+ * by the allocation that created them. The index is 1 while there are none, so `MinQueryIndex: 1` blocks.
+ */
 export function outdatedContainersEndpoint(context: CoreContext): Endpoint {
   return endpoint(Node_GetOutdatedContainers, (args, rpc) =>
     query(context, { args, rpc }, (state, watch) => {

@@ -68,7 +68,7 @@ export function preserveTrust(restored: Tx, current: StateReader): void {
   preserveRootKeys(restored, current);
 }
 
-/** A snapshot of any cluster changes neither which servers run, nor the secrets in their memory. */
+/** Keeps the running servers' own ACL tokens instead of a snapshot's, since a restore doesn't change the secrets they hold. */
 function preserveMachineTokens(restored: Tx, current: StateReader): void {
   for (const { AccessorID, ServerID } of [...restored.list('aclTokens')])
     if (ServerID) restored.delete('aclTokens', AccessorID);

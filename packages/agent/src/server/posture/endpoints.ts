@@ -48,6 +48,7 @@ export function postureEndpoints(context: PostureContext): readonly Endpoint[] {
   ];
 }
 
+/** Requests each agent's security settings with the caller's token. `SecretID` is empty, since the caller is not a node. */
 function queryAgentsAsCaller(
   context: PostureContext,
   { args, rpc }: { readonly args: Args<typeof Posture_Report>; readonly rpc: RpcContext },

@@ -17,7 +17,7 @@ type Items = ReadonlyMap<string, string>;
 
 /** @throws AppError `invalid` if a project's variable can't hold these items */
 function checkStorable(job: Job, items: Items, what: string): void {
-  // Such a template might print the new items, or restart its task.
+  // A template that the user wrote for this variable might print the new items, or restart its task.
   const why = hasHandwrittenReader(job)
     ? `a handwritten template reads the variable ${projectVariablePath(job.ID)}: move its items to another path`
     : environmentSizeError(items);

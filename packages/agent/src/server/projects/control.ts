@@ -97,7 +97,7 @@ function dependentsOf(state: StateReader, job: Job, restarted: readonly string[]
   );
 }
 
-/** Removes the stopped containers of services, or without any of all, and returns the services that had some. */
+/** Removes the stopped containers of the named services, or of all if none is named. Returns the services that had some. */
 export function removeContainers(tx: Tx, name: ProjectName, Services: readonly string[]): string[] {
   const job = projectJob(tx, name);
   const named = Services.map((service) =>

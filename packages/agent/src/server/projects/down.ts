@@ -143,14 +143,14 @@ export function endFailingRelease(tx: Tx, { Namespace, ID }: ProjectName, downId
   updateOperation(tx, ahead.ID, { IsUndoCanceled: true });
 }
 
-/** Whether the step that deletes volumes would try to delete any. */
+/** Whether `compose down` would try to delete any of the project's host volumes, given those that the request keeps. */
 export function deletesVolumes(state: StateReader, args: DownArgs): boolean {
   const project = findProject(state, args.Namespace, args.ID);
   const job = state.job(args.Namespace, args.ID);
   const own = project ? ownVolumes(project, job) : [];
   return state.hostVolumesOf(args.Namespace).some(({ Name }) => {
-    const outlasts = args.OnlyVolumes && whyVolumeOutlastsDown(Name, job);
-    return isPurgedVolume(Name, own) && !outlasts && !isLeftAlone(state, args, Name);
+    const reasonToKeep = args.OnlyVolumes && whyVolumeOutlastsDown(Name, job);
+    return isPurgedVolume(Name, own) && !reasonToKeep && !isLeftAlone(state, args, Name);
   });
 }
 

@@ -195,7 +195,7 @@ function recordedEdits(
   return [...values.nameEdits.filter(({ Name }) => !changes.has(Name)), ...added];
 }
 
-/** Returns the unset names that the cluster stops storing: those that nothing uses, or that have no value to return to. */
+/** Returns the unset (null) names that the cluster stops storing: those that nothing uses, or with no value to return to. */
 function forgottenNames(
   changes: Changes,
   items: readonly NamedItem[],
@@ -205,14 +205,15 @@ function forgottenNames(
     released,
   }: { values: ProjectValues; fixed: readonly string[]; released: ReadonlyMap<string, string> },
 ): string[] {
+  // `fixed` are the variables that the job itself depends on, and `released` has those that a release was given.
   const uses = Map.groupBy(nameUses(items), ({ name }) => name);
   const isUsed = (name: string): boolean => uses.has(name) || fixed.includes(name);
-  const isEdited = (name: string): boolean =>
+  const hasEarlierValue = (name: string): boolean =>
     (Boolean(values.nameEdits.findLast(({ Name }) => Name === name)?.Key) &&
       (released.has(name) || fixed.includes(name))) ||
     uses.get(name)?.some(({ text, old = text }) => text !== old) === true;
   return [...changes].flatMap(([name, value]) =>
-    value === null && !(isUsed(name) && isEdited(name)) ? name : [],
+    value === null && !(isUsed(name) && hasEarlierValue(name)) ? name : [],
   );
 }
 

@@ -28,6 +28,7 @@ export function undoingChanges(
     const key = earlier.get(use.key);
     if (key === undefined || !values.stored.has(key)) continue;
     const item = values.filled(key);
+    // If a release has recorded the item's names, each fills a span of its value. Otherwise the name stands for all of it.
     const text = use.isRecorded ? spanTexts(item).get(use.name) : item.value;
     if (text !== undefined && text !== use.text) changes.set(use.name, text === use.old ? null : text);
   }

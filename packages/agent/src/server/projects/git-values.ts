@@ -37,8 +37,8 @@ export function storeFirstValues(
 }
 
 /**
- * Has a project's Git source try its newest commit with the new values, unless it runs and they reach it without a
- * release. A release that only may be needed does not disturb a source that someone has overridden.
+ * Has a project's Git source retry its newest commit with new values, unless it is released and they need no new release. If
+ * they only may need one, it is not retried when that would undo a manual change, such as a rollback or a stop.
  */
 export function retryWithNewValues(
   tx: Tx,

@@ -109,8 +109,8 @@ export function mergeValues(state: StateReader, job: Job, sources: ValueSources)
 }
 
 /**
- * Adds the files' items to `values`, and returns their keys. A name that the conversion has taken from the cluster gets
- * its stored value, since the conversion may have used a stand-in, or a value that was replaced since.
+ * Adds the items of the Compose files to `values`, and returns their keys. A variable that the conversion took from the
+ * cluster gets its stored value: it may have been a placeholder for a value that the user can't read, or be outdated.
  */
 function addItems(
   project: ProjectRow | undefined,
@@ -118,9 +118,10 @@ function addItems(
   { files, values, options }: ValueSources,
 ): Map<string, string> {
   const stored = storedValues(project, values);
-  const taken = new Map(Object.entries(options.ClusterValues ?? {}));
-  for (const [name, value] of taken) {
+  const fromCluster = new Map(Object.entries(options.ClusterValues ?? {}));
+  for (const [name, value] of fromCluster) {
     if (value === stored.get(name) || isEnvFileName(name)) continue;
+    // A differing value is replaced below, unless the job itself depends on it, as on an image's tag.
     if (stored.has(name) && !options.FixedVariables?.includes(name)) continue;
     throw value === standInFor(name)
       ? new AppError('denied', unreadableValueError(name))
@@ -130,41 +131,42 @@ function addItems(
   const spans = new Map(Object.entries(options.Spans ?? {}));
   // Any other text is a default, or an env file's own.
   const storedText = (name: string, text: string) =>
-    taken.get(name) === text ? stored.get(name) : undefined;
+    fromCluster.get(name) === text ? stored.get(name) : undefined;
 
   const read = bindingsOf(job);
   const keys = new Map<string, string>();
   for (const [item, text] of files) {
     if (!read.has(item)) continue;
     const own = refilled({ value: text, spans: spans.get(item) ?? [] }, storedText);
-    const untraced =
-      own.value.includes(standInSuffix) && taken.keys().find((name) => own.value.includes(standInFor(name)));
-    if (untraced) throw new AppError('denied', unreadableValueError(untraced));
+    const unfilled =
+      own.value.includes(standInSuffix) &&
+      fromCluster.keys().find((name) => own.value.includes(standInFor(name)));
+    if (unfilled) throw new AppError('denied', unreadableValueError(unfilled));
     keys.set(item, values.add(item, own.value, spans.has(item) ? own.spans : null));
   }
   return keys;
 }
 
 /**
- * Returns the files' new keys for the items that a release doesn't have, such as those of other services. They get each
- * value that was set and that its own items have, so that `env unset` can't return to an older one.
+ * Updates the items that a release leaves out, such as those of other services, and returns the new keys. They get each
+ * value from `env set` that the released files now have too (`texts`), so that `env unset` can't return to an older one.
  */
 function carriedItems(
   others: ItemKeys,
   texts: ReadonlyMap<string, readonly string[]>,
   { edits, values }: { readonly edits: ReadonlyMap<string, NameEdit>; readonly values: ProjectValues },
 ): ItemKeys {
-  const adopted = (name: string) => texts.get(name)?.find((text) => text === edits.get(name)?.value);
+  const setValueInFiles = (name: string) => texts.get(name)?.find((text) => text === edits.get(name)?.value);
   return others.flatMap(([item, key]) => {
     const given = values.filled(key);
-    const next = refilled(given, adopted);
+    const next = refilled(given, setValueInFiles);
     return next.value === given.value ? [] : [[item, values.add(item, next.value, next.spans)] as const];
   });
 }
 
 /**
- * Returns a warning if the files still have a value that an edit has replaced.
- * @throws AppError `conflict` if they have a new one, or the edit can't be applied, since either would be lost
+ * Returns a warning if the files still have a value that `env set` has replaced. `texts` are their values by name.
+ * @throws AppError `conflict` if they have a new one, or the job itself depends on the name, since a value would be lost
  */
 function keptEditWarnings(
   job: Job,
@@ -172,22 +174,22 @@ function keptEditWarnings(
   texts: ReadonlyMap<string, readonly string[]>,
   { Values, ClusterValues, FixedVariables }: ReleaseOptions,
 ): string[] {
-  const taken = Object.keys(ClusterValues ?? {});
+  const fromCluster = Object.keys(ClusterValues ?? {});
   const isFixed = FixedVariables?.includes(name);
   const given = new Map(Object.entries(Values ?? {})).get(name);
   const own = given ? [given] : (texts.get(name) ?? (given === undefined ? [] : [given]));
   const others = own.filter((text) => text !== value);
-  if (others.length === 0 || taken.includes(name)) return [];
+  if (others.length === 0 || fromCluster.includes(name)) return [];
 
   const unset = composeCommand(job, `env unset ${name}`);
-  const isKnown = others.every((text) => replaced.includes(text));
-  if (isFixed || !isKnown)
+  const areAllOutdated = others.every((text) => replaced.includes(text));
+  if (isFixed || !areAllOutdated)
     throw new AppError(
       'conflict',
       `${name} was set in the cluster, and your files or shell have another value. To keep the cluster's, remove yours. To use yours, run "${composeCommand(job, `env set ${name}=VALUE`)}", release it, and only then let the files decide again with "${unset}", which returns to the last release's value`,
     );
   // The stored copy of an env file is as old as its last release.
-  if (given === undefined && taken.some(isEnvFileName)) return [];
+  if (given === undefined && fromCluster.some(isEnvFileName)) return [];
   return [
     `${name} keeps the value that was set in the cluster: remove the old one from your files, or return to it with "${unset}"`,
   ];

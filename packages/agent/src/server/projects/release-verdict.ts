@@ -59,7 +59,7 @@ function instanceVerdict(
   alloc: Allocation,
   nowMs: number,
 ): 'unhealthy' | 'starting' | undefined {
-  // Its group runs on without it, and no release would start it again.
+  // The service's task has exited while its group runs on, and no release would start it again.
   if (endedTask(service, alloc)) return undefined;
   const isCrashing = crashes.some((crash) => crash.alloc === alloc && isUnrecovered(crash, nowMs));
   if (isCrashing || ownFailingChecks(service, alloc).length > 0) return 'unhealthy';
@@ -70,6 +70,7 @@ function instanceVerdict(
   return isFirstStart && nowMs < lastStartMs(alloc) + minHealthyMs ? 'starting' : undefined;
 }
 
+/** Returns why a release can't pass a service, or undefined. Instances beyond the group's count may have problems. */
 function serviceVerdict(report: ServiceReport, nowMs: number): Verdict | undefined {
   const { job, group, allocs, live } = report.service;
   if (runsOnce(group)) return hasRunOnce(job, group, allocs) ? undefined : 'incomplete';

@@ -214,15 +214,15 @@ function recordedValues(
 ): { readonly Values: ItemKeys; readonly Variables: readonly string[] } {
   const earlier = currentRelease(project)?.Inputs;
   const isUsed = (name: string): boolean => UsedNames?.includes(name) ?? true;
-  const taken = new Set(Object.keys(ClusterValues ?? {}));
+  const fromCluster = new Set(Object.keys(ClusterValues ?? {}));
   const keys = new Map(
-    earlier?.Values?.filter(([name]) => !isEnvFileName(name) || taken.has(name) || !isUsed(name)),
+    earlier?.Values?.filter(([name]) => !isEnvFileName(name) || fromCluster.has(name) || !isUsed(name)),
   );
   // A value that was set in the cluster replaces the one that the files no longer have, so `env unset` can't return to it.
-  const adopted = [...storedValues(project, values)].filter(
-    ([name]) => taken.has(name) && (keys.has(name) || FixedVariables?.includes(name)),
+  const replacing = [...storedValues(project, values)].filter(
+    ([name]) => fromCluster.has(name) && (keys.has(name) || FixedVariables?.includes(name)),
   );
-  for (const [name, value] of [...Object.entries(Values ?? {}), ...adopted])
+  for (const [name, value] of [...Object.entries(Values ?? {}), ...replacing])
     if (isUsed(name)) keys.set(name, values.add(interpolatedName, value));
 
   const ofOthers = earlier?.Variables.filter((name) => !isUsed(name)) ?? [];

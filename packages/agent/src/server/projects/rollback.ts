@@ -104,7 +104,7 @@ function restorableReleases(state: StateReader, current: Job, values: ProjectVal
   });
 }
 
-/** Adds the named groups of another version that a job lacks, in that version's order, with their pins. */
+/** Adds the named groups of another version that a job lacks, in that version's order, with their release records. */
 function withGroupsOf(job: Job, other: Job, names: readonly string[]): Job {
   const added = (other.TaskGroups ?? []).filter(
     ({ Name }) => names.includes(Name) && !findTaskGroup(job, Name),

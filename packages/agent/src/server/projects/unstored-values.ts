@@ -24,6 +24,7 @@ interface Release {
 export function checkNoValueFallsToDefault(project: ProjectRow | undefined, release: Release): void {
   const { next, options } = release;
   const inputs = currentRelease(project)?.Inputs;
+  // Releases that recorded no files stored no values by name either, so only the first one after them is at risk.
   const isFirstToRecordFiles = inputs && !inputs.Files && options.Files;
   if (!isFirstToRecordFiles) return;
   const provided = Object.keys({ ...options.Values, ...options.ClusterValues });

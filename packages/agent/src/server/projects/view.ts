@@ -161,8 +161,9 @@ function serviceView(report: ServiceReport, observed: Observations): ProjectServ
   };
 }
 
-/** Whether an allocation's containers end with it. */
+/** Whether an allocation's containers are removed when it stops, instead of being kept for a later start. */
 function losesContainers(state: StateReader, alloc: Allocation, { Networks }: TaskGroup): boolean {
+  // Only Compose services have a `FirstAllocation`. Their containers are kept unless tied to the group's network namespace.
   const hasNamespace = Networks?.some(({ Mode }) => Mode !== '' && Mode !== 'host') === true;
   return (
     !alloc.FirstAllocation || (hasNamespace && nodeSupports(state.node(alloc.NodeID), 'dockerNamespaces'))

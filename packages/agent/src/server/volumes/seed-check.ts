@@ -10,7 +10,7 @@ import type { VolumeContext } from './context.ts';
 /** Milliseconds that a node has to compare a volume with its seed. Then the volume counts as written. */
 const seedCheckTimeoutMs = 30_000;
 
-/** Whether a volume holds nothing but what its seeds have put there. Throws if its node can't tell. */
+/** Whether a volume holds only the files that it was seeded with, and no task's writes. Throws if its node can't tell. */
 export async function isUnwrittenVolume(
   context: Omit<VolumeContext, 'keyring' | 'volumeDeleteRequests'>,
   { ID, NodeID }: Pick<HostVolume, 'ID' | 'NodeID'>,

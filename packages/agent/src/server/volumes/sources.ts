@@ -144,7 +144,10 @@ export const withoutUnprovenRecipe = (source: Source): Source =>
     ? { ...source, mode: 'freeze', policy: { ...source.policy, Mode: 'freeze' }, hasImpliedRecipe: false }
     : source;
 
-/** Whether one task writes to a volume, and no other task of its allocation to one that must be of the same moment. */
+/**
+ * Whether a volume may be backed up with its image's dump recipe by default: it is no replica, its job sets no mode, and
+ * only one task writes to volumes, so no other task's data must be from the same moment.
+ */
 function allowsImpliedRecipe(row: BackupSourceRow, users: readonly Allocation[]): boolean {
   const writes = users
     .filter(({ Job: job }) => !job?.OneOff)

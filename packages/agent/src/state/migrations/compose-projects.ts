@@ -21,6 +21,7 @@ const variablesComment = /^# Compose variables with a value: (.*)/;
 /** Returns the newest job version that a project's stored record accounts for, or -1. */
 const recordedVersion = (state: StateReader, job: Job): number => storedProject(state, job)?.JobVersion ?? -1;
 
+/** Stores a project's record. Each release that it lacked gets the variables last listed in a job file's first comment. */
 function storeRecord(tx: Tx, job: Job): void {
   const project = findProject(tx, job.Namespace, job.ID);
   if (!project) return;
@@ -96,7 +97,7 @@ const lacksStartTimes = (job: Job): boolean =>
   isProjectJob(job) &&
   Boolean(job.Release && job.TaskGroups?.some(({ Name }) => groupRelease(job, Name)?.StartsInTime == null));
 
-/** Serai 0.5.0 let no late instance of its own projects become healthy. Of other projects, nothing is known. */
+/** Fills in `StartsInTime`: whether each service last became healthy within the time that its check allows. */
 function withStartTimes(state: StateReader, job: Job): Job {
   if (!job.Release) return job;
   const healthy = state
@@ -104,6 +105,7 @@ function withStartTimes(state: StateReader, job: Job): Job {
     .filter((alloc) => alloc.DeploymentStatus?.Healthy && containerChecksOf(alloc).length > 0);
   const Groups = { ...job.Release.Groups };
   for (const { Name } of job.TaskGroups ?? []) {
+    // Serai 0.5.0, which set `ChecksImages`, let no late instance become healthy. Of other projects, nothing is known.
     const inferred = job.Release.ChecksImages === true && healthy.some(({ TaskGroup }) => TaskGroup === Name);
     Groups[Name] = { ...Groups[Name], StartsInTime: Groups[Name]?.StartsInTime ?? inferred };
   }

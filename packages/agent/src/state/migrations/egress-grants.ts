@@ -5,8 +5,8 @@ import { broadEgressGrants } from '@serai/api';
 import type { Tx } from '../tx.ts';
 
 /**
- * Grants both to the namespaces with confined jobs. The previous release would drop the grants, so this waits until all
- * servers are upgraded. Nodes enforce no rules before that.
+ * Lets the namespaces with confined jobs keep reaching private networks and the nodes. The previous release would drop the
+ * grants, so this waits until all servers are upgraded. Nodes enforce no rules before that.
  */
 export function grantEgressInUse(tx: Tx): void {
   const using = new Set<string>();

@@ -46,7 +46,7 @@ export function withQueuedGitCommit(
   return { ...source, Commits };
 }
 
-/** Returns a source whose newest commit is tried again from the start, with these losses accepted too. */
+/** Returns a source whose newest commit is tried again. `accepted` adds removals or replacements that a user has approved. */
 export function withGitRetry(
   source: GitSourceRow,
   nowIso: string,
@@ -88,6 +88,7 @@ export function withGitProject(state: StateReader, source: GitSourceRow, Project
 /** Describes what someone has done to a source's project that its next release would undo, or returns undefined. */
 export function gitOverride(state: StateReader, source: GitSourceRow): string | undefined {
   const { Namespace, Project = '', KnownRelease } = source;
+  // The time of the last release that the source made or replaced: 0 if none, and absent until its project is known.
   if (KnownRelease === undefined) return undefined;
   const job = state.job(Namespace, Project);
   if (KnownRelease > 0 && (job?.Stop ?? true))
@@ -133,11 +134,11 @@ export function recordGitRelease(
   if (!isWanted || source.Project !== release.ID)
     throw new AppError('unavailable', `Git source ${source.Name} has changed since the build began`);
 
-  const override = gitOverride(tx, source);
+  const manualChange = gitOverride(tx, source);
   const isOverriding = openOperations(tx, projectLock(release)).some(
     ({ ID, Kind }) => ID !== release.operationId && overridingKinds.includes(Kind),
   );
-  if (isOverriding || (override && !newest.Accepted?.includes(override)))
+  if (isOverriding || (manualChange && !newest.Accepted?.includes(manualChange)))
     throw new AppError('unavailable', `someone else is changing project ${release.ID}`);
   tx.put('gitSources', {
     KnownRelease: decidingRelease(tx, source)?.Time ?? 0,

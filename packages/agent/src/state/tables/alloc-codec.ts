@@ -205,6 +205,7 @@ export function unpackAlloc(parsed: unknown): Allocation {
   return FirstAllocation === undefined ? row : { ...row, FirstAllocation };
 }
 
+/** Adds `SignedIdentities` from a packed allocation. It is wrapped in a list there, so that null differs from absent (0). */
 function withIdentities(row: Allocation, list: Packed): Allocation {
   const identities = list[allocPosition.SignedIdentities] as [Record<string, string> | null] | 0 | undefined;
   if (!identities) return row;

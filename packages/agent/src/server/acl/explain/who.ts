@@ -67,6 +67,7 @@ export function whoMay(
   };
 }
 
+/** Returns a function that lists how an ACL allows an action. A variable may also be readable through other capabilities. */
 function accessFinder(state: StateReader, { action, namespace }: WhoQuery): AccessOf {
   const operation = actionsForOperation(action, namespace);
   const need = operation ? operation.need : parseAction(action, namespace);

@@ -106,12 +106,13 @@ function creation(token: Token | undefined, cause: string, states: States): Effe
 /** Maximum number of tokens that are deleted with another object and get an audit event each. The others share one. */
 const maxRecordedDependents = 1_000;
 
-/** Returns the events of the tokens that were deleted with these objects, apart from those that are `known`. */
+/** Returns the audit events of the tokens that were deleted along with `targets`, except for the `known` tokens. */
 function deletedWith(targets: readonly Referenced[], states: States, known: readonly Token[] = []): Effect[] {
   const { before, after } = states;
   if (before.tableIndex('aclTokens') === after.tableIndex('aclTokens')) return [];
+  const cascadeToAllTokens = { nowMs: 0, spared: '' };
   const deleted = targets.flatMap((target) =>
-    affectedBy(before, target, { nowMs: 0, spared: '' }).flatMap(({ is }) => {
+    affectedBy(before, target, cascadeToAllTokens).flatMap(({ is }) => {
       const token = is?.kind === 'token' && !aclToken(after, is.name) && aclToken(before, is.name);
       return token && !known.includes(token) ? [{ token, cause: `with ${target.kind} ${target.name}` }] : [];
     }),

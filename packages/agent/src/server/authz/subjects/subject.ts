@@ -164,7 +164,7 @@ export function subjectOf(method: string, facts: Facts<unknown, unknown>): Subje
   };
 }
 
-/** A call that has run must not fail because it can't be described, as when a stored policy no longer parses. */
+/** Describes a call's object for the audit log. Errors, as from a policy that no longer parses, must not fail the call. */
 function ownSubject(method: string, facts: Facts<unknown, unknown>): Subject {
   try {
     return describers.get(method)?.(facts as Facts<never, never>) ?? {};

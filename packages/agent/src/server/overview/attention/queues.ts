@@ -47,7 +47,7 @@ export function queuedJob({ state, job, live }: JobView, issues: readonly Issue[
 const latestOf = (jobs: readonly QueuedJob[]): QueuedJob =>
   jobs.reduce((a, b) => (b.triedIndex > a.triedIndex ? b : a));
 
-/** Returns up to two issues for each parent job: of the dispatches that wait for those that run, and of the others. */
+/** Returns up to two issues for each parent job: one for dispatches that wait for running ones, and one for stuck dispatches. */
 export function queueIssues(state: StateReader, queued: readonly QueuedJob[]): Issue[] {
   const byParent = Map.groupBy(queued, ({ issue }) => jobKey(issue.namespace ?? '', issue.id));
   return [...byParent.values()].flatMap((jobs) => {

@@ -171,7 +171,8 @@ function ofNamespaceDeletion(
 export function unnamedLosses(state: StateReader, change: ProposedChange, cascade?: Cascade): string[] {
   const impact = changeImpact(state, change, cascade);
   if (!needsConsent(impact, change)) return [];
-  if (change.Spec === '')
+  const isDeletion = change.Spec === '';
+  if (isDeletion)
     return [...(impact.Weakened ?? []), ...(impact.Removed ?? []).map((line) => `it also deletes ${line}`)];
   return [
     ...(impact.Weakened ?? []),
@@ -287,6 +288,7 @@ function ofNamespace(before: Namespace | undefined, after: Namespace): string[] 
   return [...lifted, ...ofDefaultPool(before.NodePoolConfiguration, after.NodePoolConfiguration)];
 }
 
+/** Describes how a change to a namespace loosens its outbound rules. */
 function ofEgress(before: Namespace, { Egress: now }: Namespace): string[] {
   if (!now) return [];
   const was = egressOf(before);

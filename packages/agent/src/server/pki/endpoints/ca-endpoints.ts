@@ -36,7 +36,7 @@ export function caEndpoints(context: PkiContext & ClusterContext): readonly Endp
   ];
 }
 
-/** A change of the trusted CAs restarts each server's etcd in turn. @throws AppError `conflict` */
+/** @throws AppError `conflict` during maintenance or if quorum would be lost, since a change of CAs restarts each etcd */
 async function requireRestartableServers(context: ClusterContext, signal: AbortSignal): Promise<void> {
   const others = context.servers.members.map(({ id }) => id);
   if (!context.stateMembers || others.length === 0) return;

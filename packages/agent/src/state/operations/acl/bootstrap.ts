@@ -18,6 +18,7 @@ export const aclBootstrap = (state: StateReader): AclBootstrap | undefined =>
 /** Leaves the first bootstrap to a machine token, unless it is done. Otherwise anyone could take over the cluster. */
 export function reserveAclBootstrap(tx: Tx): void {
   if (aclBootstrap(tx)) return;
+  // Before the first bootstrap, the record of which secrets each person could read is marked as complete.
   resetExposure(tx, allUsersExposure);
   tx.put('aclBootstrap', {
     ResetIndex: tx.index,

@@ -13,7 +13,7 @@ export const machineSecretAgeMs = 12 * 3_600_000;
 export const machineTokenId = (serverId: string): string =>
   hash('sha256', `machine token/${serverId}`).replace(/^(.{8})(.{4})(.{4})(.{4})(.{12}).*/, '$1-$2-$3-$4-$5');
 
-/** Stores a machine token, or gives the stored one this token's secret. */
+/** Stores a server's own ACL token, or rotates the stored one to this token's secret. */
 export function putMachineToken(tx: Tx, token: NewAclToken, nowMs: number): void {
   const old = aclToken(tx, token.AccessorID);
   if (!old) {
@@ -23,7 +23,9 @@ export function putMachineToken(tx: Tx, token: NewAclToken, nowMs: number): void
   if (old.SecretHash === token.SecretHash) return;
 
   const rotation = { hash: token.SecretHash, nowMs, endsMs: nowMs + machineSecretAgeMs };
-  promoteTokenSecret(tx, addTokenSecret(tx, old, { hash: token.SecretHash, inUse: '' }), rotation);
+  const noProtectedSecret = '';
+  const withSecret = addTokenSecret(tx, old, { hash: token.SecretHash, inUse: noProtectedSecret });
+  promoteTokenSecret(tx, withSecret, rotation);
 }
 
 /** Ends the access of a machine whose certificate is revoked. */

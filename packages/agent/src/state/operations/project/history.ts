@@ -163,16 +163,16 @@ function inputsOf(project: ProjectRow): ReleaseInputs {
 }
 
 /**
- * Returns the inputs of a rollback to a release. The files and values that it has no record of stay as they are. So do
- * those under a value that was set, which a rollback doesn't change, or `env unset` would return to an older one.
+ * Returns the inputs of a rollback to a release. Files and values that it has no record of stay as they are. So does a value
+ * that `env set` overrides, unless the job depends on it (`Fixed`), or `env unset` would return to an older one.
  */
 export function restoredInputs(project: ProjectRow, { Inputs }: ReleaseRow): ReleaseInputs {
   const { Files, Values = [] } = inputsOf(project);
   // A release that has recorded its files has also stored every value, and so had defaults for its other variables.
-  const later = Values.filter(([name]) => !(Inputs.Files && Inputs.Variables.includes(name)));
+  const unrecorded = Values.filter(([name]) => !(Inputs.Files && Inputs.Variables.includes(name)));
   const set = new Map(project.NameEdits?.map(({ Name, Key }) => [Name, Key]));
-  const kept = Values.filter(([name]) => set.get(name) && !Inputs.Fixed?.includes(name));
-  const restored = new Map([...later, ...(Inputs.Values ?? []), ...kept]);
+  const overridden = Values.filter(([name]) => set.get(name) && !Inputs.Fixed?.includes(name));
+  const restored = new Map([...unrecorded, ...(Inputs.Values ?? []), ...overridden]);
   return { ...(Files && { Files }), ...Inputs, Values: [...restored] };
 }
 

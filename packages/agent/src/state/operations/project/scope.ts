@@ -16,7 +16,7 @@ import type { StateReader } from '../../reader.ts';
 import { deploymentOfVersion } from '../deployment-row.ts';
 import { currentRelease, findProject } from './history.ts';
 
-/** Marks the groups that the version after `current` restarts after a dependency, except those that it skips already. */
+/** Marks the groups that a job's new version restarts because it replaces a dependency. Skipped groups are left alone. */
 export function withRestarts(state: StateReader, job: Job, current = state.job(job.Namespace, job.ID)): Job {
   if (!current || !job.Release) return job;
   const skipped = skippedGroups(job);

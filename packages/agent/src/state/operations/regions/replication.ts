@@ -117,7 +117,7 @@ export function replaceGlobalAcl(tx: Tx, given: Partial<GlobalAcl>): number {
   );
 }
 
-/** The machine token of one of this region's servers becomes a local token instead. */
+/** Deletes a global token. The machine token of one of this region's servers becomes a local token instead. */
 function dropGlobalToken(tx: Tx, name: string): void {
   const token = tx.get('aclTokens', name);
   if (token?.ServerID && tx.get('pkiHolders', `server/${token.ServerID}`))

@@ -35,8 +35,8 @@ export interface Guarded extends Asking {
 }
 
 /**
- * Guards a loss that the command line names: it is printed, and a person is asked unless `isAccepted`. A script goes on.
- * @throws Error if the answer is no
+ * Warns of a destructive effect that the command explicitly requests. Unless `isAccepted`, a person must confirm it.
+ * A script (no `ask`) continues. @throws Error if the answer is no
  */
 export async function confirmNamedLoss(
   { ui, ask }: Asking,
@@ -56,8 +56,8 @@ export async function confirmEvidentLoss(context: Asking, line: string, isAccept
 }
 
 /**
- * Guards a loss or weakening that the command line doesn't name: a person is asked, and a script is refused unless
- * `isAccepted`. `flag` is the flag that accepts it. @throws Error without consent
+ * Warns of a destructive or security-weakening side effect that the command doesn't explicitly request. Unless `isAccepted`,
+ * a person must confirm it, and a script (no `ask`) fails with a hint to pass `flag`. @throws Error without consent
  */
 export async function confirmUnnamedLoss(
   context: Asking,
@@ -104,7 +104,7 @@ export async function previewLoss<T>(
   }
 }
 
-/** Sends a request that the servers refuse if it has an unnamed loss, and repeats it unguarded once that is accepted. */
+/** Sends a request that the servers reject for a destructive side effect, and resends it unchecked once the user accepts. */
 export async function sendGuarded<T>(
   context: Asking,
   send: (isGuarded: boolean) => Promise<T>,

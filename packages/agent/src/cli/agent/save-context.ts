@@ -68,6 +68,7 @@ export async function saveAgentContext(
   return !needsToken || (await awaitMachineToken(context, layout, agent)) ? directory : undefined;
 }
 
+/** Waits until the local server has written the token for its own machine's CLI, and the cluster doesn't reject it. */
 async function awaitMachineToken(
   context: CommandContext,
   { machineTokenFile }: DataDirLayout,
@@ -84,7 +85,7 @@ async function awaitMachineToken(
   return works ?? false;
 }
 
-/** Whether the cluster says that it does not know a token. Without an answer, it has not. */
+/** Whether the cluster rejects a token as unknown. Any other failure, such as no response, is not a rejection. */
 async function isRefused(agent: LocalAgent, token: string): Promise<boolean> {
   const transport = agentTransport(agent);
   try {

@@ -164,14 +164,14 @@ chain with -cert.`,
   },
 });
 
-/** Throws if this command could not connect after a step of the rotation. -force doesn't override that. */
+/** Throws if starting a root CA rotation, or with `Finish` finishing it, would lock out this CLI, even with -force. */
 async function rejectOwnLockout(
   context: CommandContext,
   flags: Flags<ApiFlag>,
   { Finish, CertificatePEM }: { readonly Finish: boolean; readonly CertificatePEM: string },
 ): Promise<void> {
   const { address, tls, saved } = apiSettings(flags, context.env);
-  // A context gets the new root right after a rotation has begun.
+  // Starting is safe if the CLI uses its saved context's CA file, which gets the new root right afterward.
   if (!address.startsWith('https://') || (!Finish && tls.caCert === saved?.caCert)) return;
   const { client } = connect(context, flags);
   const status = await attempting('Error reading the CA', client.value(routes.pki.status, {}));

@@ -50,6 +50,7 @@ function reportIgnored({ ui }: CommandContext, nodes: readonly string[] | null):
   return incompleteExitCode;
 }
 
+/** Defines `network open` or `network close`. `IgnoredBy` lists the nodes whose release is too old to apply the change. */
 function portsCommand(Open: boolean, definition: Pick<Command, 'usage' | 'help'>): Command {
   return defineCommand({
     ...definition,

@@ -122,7 +122,7 @@ function lossLines(layout: DataDirLayout): string[] {
 
 type DataPlaces = Parameters<typeof import('#agent').listLeftData>[0];
 
-/** Deletes the data if that was asked for, and lists what stays. */
+/** Lists the data that a reset leaves on disk. With `deletesData`, it deletes the part that Serai created (`isOwn`). */
 async function settleData(
   { ui, env }: CommandContext,
   places: DataPlaces,

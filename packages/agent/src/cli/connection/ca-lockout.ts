@@ -17,7 +17,7 @@ const rootsIn = (authorities: readonly PkiAuthority[], state: string): readonly 
     .flatMap(({ CertificatePEM }) => certificatesIn(CertificatePEM));
 
 /** Whether one of the certificates is one of the CAs, or was signed by one. */
-const isUnder = (certificates: readonly X509Certificate[], cas: readonly X509Certificate[]): boolean =>
+const chainsTo = (certificates: readonly X509Certificate[], cas: readonly X509Certificate[]): boolean =>
   certificates.some((each) =>
     cas.some(({ publicKey }) => each.publicKey.equals(publicKey) || each.verify(publicKey)),
   );
@@ -25,11 +25,11 @@ const isUnder = (certificates: readonly X509Certificate[], cas: readonly X509Cer
 const trustedBy = ({ ca, rejectUnauthorized }: OwnTls): readonly X509Certificate[] =>
   rejectUnauthorized === false ? [] : certificatesIn(ca);
 
-/** Returns why the caller could no longer connect once the old roots are removed, or undefined. */
+/** Returns why finishing a CA rotation would lock out the caller, if so. Old roots are `trusted`, and the new one `active`. */
 export function lockoutByFinishing(own: OwnTls, authorities: readonly PkiAuthority[]): string | undefined {
   const needsOldRoot = (certificates: readonly X509Certificate[]): boolean =>
-    isUnder(certificates, rootsIn(authorities, 'trusted')) &&
-    !isUnder(certificates, rootsIn(authorities, 'active'));
+    chainsTo(certificates, rootsIn(authorities, 'trusted')) &&
+    !chainsTo(certificates, rootsIn(authorities, 'active'));
   if (needsOldRoot(certificatesIn(own.cert))) return 'its client certificate is from the old root CA';
   return needsOldRoot(trustedBy(own)) ? 'its CA file lacks the new root CA' : undefined;
 }
@@ -40,5 +40,5 @@ export function lockoutByFinishing(own: OwnTls, authorities: readonly PkiAuthori
  */
 export function distrustsNewRoot(own: OwnTls, authorities: readonly PkiAuthority[], newPem: string): boolean {
   const trusted = trustedBy(own);
-  return isUnder(trusted, rootsIn(authorities, 'active')) && !isUnder(certificatesIn(newPem), trusted);
+  return chainsTo(trusted, rootsIn(authorities, 'active')) && !chainsTo(certificatesIn(newPem), trusted);
 }

@@ -5,7 +5,7 @@ import { type ApiRequest, type ApiTransport, decode, list, ServerAddresses, str 
 import { joinHostPort, splitHostPort } from '#base';
 import { isLocalUrl } from './local-endpoint.ts';
 
-/** Asks a server for the addresses of all, with the token of another request. */
+/** Requests the addresses of all servers from one of them, reusing the ACL token of another request. */
 export async function fetchServerAddresses(
   send: ApiTransport,
   { headers }: ApiRequest,
@@ -18,7 +18,7 @@ export async function fetchServerAddresses(
   });
   const text = await response.text();
   if (response.status === 200) return decode(list(ServerAddresses), JSON.parse(text)) ?? [];
-  // The previous release lacks that route.
+  // A 404 comes from the previous release, which lacks that route and only lists its peers' RPC addresses.
   if (response.status !== 404) throw new Error(text);
 
   const peers = await send({ method: 'GET', path: '/v1/status/peers', headers: {} });
@@ -26,7 +26,10 @@ export async function fetchServerAddresses(
   return addresses.map((Address) => ({ Address, OperatorHost: '', OtherHosts: [] }));
 }
 
-/** Returns all addresses as `host:port`. Those for peers come first only if the URL that works is in their network. */
+/**
+ * Returns the servers' addresses as `host:port`, the most likely reachable first. The peer (RPC) addresses may be private,
+ * so they lead only if `workingUrl` uses one, and are all that a local URL gets. Port 0 is a placeholder.
+ */
 export function inOrderOfReach(servers: readonly ServerAddresses[], workingUrl: string): string[] {
   const peers = servers.map(({ Address }) => Address);
   const hosts = [

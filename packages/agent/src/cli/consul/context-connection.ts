@@ -49,7 +49,7 @@ export async function connectWithContext(
 
 const AgentSelf = struct('AgentSelf', { DebugConfig: struct('DebugConfig', { HTTPAddrs: list(str) }) });
 
-/** Whether a verified agent is the one behind a plain HTTP address, which may also be an external Consul's. */
+/** Whether the agent behind a TLS connection also listens at the plain HTTP `url`, rather than an external Consul. */
 async function listensAt({ send, token }: ConsulConnection, url: URL, signal: AbortSignal): Promise<boolean> {
   const headers = { 'x-consul-token': token };
   const response = await send({ method: 'GET', path: '/v1/agent/self', headers, signal });

@@ -22,7 +22,7 @@ export const isLink = (path: string): boolean =>
 /** Returns the token that a person has saved in a server's context, as opposed to the server's own. */
 export function personalToken({ token, tokenFile, dataDir }: SavedContext): Secret | undefined {
   if (!token || !tokenFile || isLink(tokenFile)) return undefined;
-  // Up to 0.6.0, the context had a copy of that file.
+  // A context from 0.6.0 or earlier has a copy of the server's operator token. Once that file is deleted, its hash remains.
   const { operatorTokenFile: file } = dataDirLayout(dataDir);
   const isCopy =
     readContextFile(file)?.trim() === token.reveal() ||
@@ -30,7 +30,10 @@ export function personalToken({ token, tokenFile, dataDir }: SavedContext): Secr
   return isCopy ? undefined : token;
 }
 
-/** Writes the context. With the token `saved`, it keeps its own token file. */
+/**
+ * Writes a CLI context that points to the local server's credentials. `token` selects the server's machine token, the
+ * token that a person has already saved in the context, or none.
+ */
 export async function writeMachineContext(
   target: Target,
   token: 'machine' | 'saved' | 'none',
@@ -40,9 +43,9 @@ export async function writeMachineContext(
   const { machineTokenFile, operatorTokenFile } = dataDirLayout(dataDir);
   await makeDurableDirectory(directory, 0o700);
 
-  // The link asks the agent for a machine token. Until all servers are upgraded, it leads to the former one.
+  // The agent issues a machine token if this link exists. Until all servers are upgraded, it points to the operator token.
   if (token === 'machine') await symlink(operatorTokenFile, machineTokenFile).catch(ignoreExisting);
-  // These two are links, because other programs read them too.
+  // The token and CA are links in the context's directory, because other tools read them there.
   if (token === 'machine') await replaceSymlink(join(directory, contextFiles.token), machineTokenFile);
   await replaceSymlink(join(directory, contextFiles.ca), caCert);
 
@@ -61,6 +64,7 @@ export async function writeMachineContext(
     expires: never,
   };
   await writeFileAtomic(join(directory, contextFiles.context), `${JSON.stringify(stored, null, 2)}\n`);
+  // The server's key and certificate replace any that the context had.
   for (const name of [contextFiles.key, contextFiles.certificate])
     await rm(join(directory, name), { force: true });
 }

@@ -9,13 +9,14 @@ import { everyCheckout, type GitReleaseRequest } from '#model';
 import { composeProjectFlags, readComposeProject } from '../commands/compose/project.ts';
 import { parseFlags } from '../flags.ts';
 
-/** Reads a checkout's project. `values` take the place of the shell's environment. @throws AppError */
+/** Reads the Compose project in a Git checkout. `values` replace the shell's environment. @throws AppError */
 export async function readCheckout(
   root: string,
   { path, compose, repository }: GitReleaseRequest,
   values: Readonly<Record<string, string>>,
 ): Promise<ComposeProject> {
   const cwd = requireInside(root, resolve(join(root, path)));
+  // The search also goes up through parent directories, whose files don't count.
   const found = findComposeFiles(cwd, {}).filter((name) => !name.startsWith('..'));
   const given = compose.Files?.length ? compose.Files : found;
   if (given.length === 0 || !existsSync(cwd))
@@ -26,7 +27,7 @@ export async function readCheckout(
     `-project-name=${compose.ProjectName}`,
     ...(compose.EnvFiles ?? []).map((name) => `-env-file=${name}`),
   ]);
-  // A committed .env usually has the values for development.
+  // A committed .env is not read, because it usually has the values for development.
   const env = { ...values, PWD: cwd, COMPOSE_DISABLE_ENV_FILE: '1' };
   const { readFile } = projectFiles(cwd, {}, { root, envFiles });
   const read = await readComposeProject(
@@ -41,7 +42,7 @@ export async function readCheckout(
     files: projectFiles(directory, read.variables ?? {}, { root, envFiles }),
     directoryName: directory === root ? repository : basename(directory),
     profiles: compose.Profiles ?? [],
-    // All of its files are in Git, whichever server has checked them out.
+    // Marks all files as tracked by Git, and so the same whichever server has checked them out.
     checkout: everyCheckout,
   };
   return { ...source, names: composeNames(source) };

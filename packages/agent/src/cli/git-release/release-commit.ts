@@ -41,9 +41,10 @@ class Blocked extends Error {
   }
 }
 
-/** Builds and submits a commit's release, or reports why not. */
+/** Builds and submits a commit's release, or reports why not. Destructive effects (losses) block it until accepted. */
 export async function releaseCommit(request: GitReleaseRequest, around: Surroundings): Promise<void> {
   const log = new ReleaseLog((text) => around.report({ kind: 'log', text }));
+  // Redacts the token and the variables' values, except one that equals the Git source's name, which is no secret.
   log.conceal([request.token, ...Object.values(request.values).filter((value) => value !== request.source)]);
   log.line(`==> Reading commit ${request.commit.slice(0, 12)}`);
   try {
@@ -64,7 +65,7 @@ export async function releaseCommit(request: GitReleaseRequest, around: Surround
     throw new AppError('unavailable', lines.join('\n').trim());
   } catch (error) {
     log.flush();
-    // It has only names, which the job shows too.
+    // A Blocked error needs no redaction: it has only names, which the job shows too.
     if (error instanceof Blocked) return around.report({ kind: 'refused', refusal: error.refusal });
     const refusal = failureOf(error);
     const Reason = log.redacted(refusal.Reason).replaceAll(`${around.root}/`, '');
@@ -83,7 +84,10 @@ function failureOf(error: unknown): GitReleaseRefusal {
   return { State: code === 'unavailable' ? 'queued' : 'failed', Reason: message };
 }
 
-/** Reads the project with the cluster's values. @throws Blocked if it uses a variable that has none */
+/**
+ * Reads the project with the variable values that the cluster stores. `request.values` were set before the project
+ * existed, and count until it stores its own. @throws Blocked if it uses a variable that has no value
+ */
 async function readWithValues(
   session: Session,
   request: GitReleaseRequest,
@@ -99,17 +103,18 @@ async function readWithValues(
 
   const record = await unlessStatus([404], session.client.value(routes.project.get, { params: { id } }));
   const stored = new Set(record?.StoredValues?.map(({ Name }) => Name));
-  const first = Object.entries(request.values).filter(([name]) => !stored.has(name));
-  // The next release would return to the file's value.
-  for (const [name, value] of first)
+  const initial = Object.entries(request.values).filter(([name]) => !stored.has(name));
+  // A conflict with an env file is rejected, because the next release would switch to the file's value.
+  for (const [name, value] of initial)
     if ((ofFiles.variables?.[name] || value) !== value)
       throw new AppError(
         'conflict',
         `${name} was set in the cluster, and an env file has another value: remove that, or run "${session.suggested(`env unset ${name}`)}"`,
       );
 
-  const read = first.length > 0 ? await readCheckout(root, request, Object.fromEntries(first)) : ofFiles;
+  const read = initial.length > 0 ? await readCheckout(root, request, Object.fromEntries(initial)) : ofFiles;
   const source = await withClusterValues(session, read);
+  // Redacts the values in the log, except one that equals the Git source's name, which is no secret.
   log.conceal(concealedValues(source).filter((value) => value !== request.source));
   const MissingValues = missingVariables(source);
   if (MissingValues.length === 0)
@@ -117,7 +122,10 @@ async function readWithValues(
   throw new Blocked({ MissingValues, Reason: `the cluster has no value for ${MissingValues.join(', ')}` });
 }
 
-/** Describes the cluster's values that an env file replaces for the first time. It usually has those for development. */
+/**
+ * Returns warnings for stored values that env files, which often hold development values, would newly replace. `envNames`
+ * lists this commit's env files and their variables, and `knownEnvNames` those of the last release.
+ */
 function replacedValues(
   { compose, knownEnvNames }: GitReleaseRequest,
   envNames: readonly string[],
@@ -163,6 +171,7 @@ const upRequestOf = (
   isFirstFromGit: knownEnvNames === null,
 });
 
+/** Returns a `compose up` session without a terminal: output goes to the release log, and builds run on the build node. */
 function sessionOf(request: GitReleaseRequest, around: Surroundings, log: ReleaseLog): Session {
   const { namespace, compose, source } = request;
   const { root, client, address, clock, signal } = around;

@@ -132,8 +132,9 @@ export const update = defineCommand({
 const admitsEveryone = ({ Selector, BindName }: ACLBindingRule): boolean =>
   Selector === '' && !BindName.includes('${');
 
+/** Requires confirmation for a binding rule that matches every account of its identity provider. */
 async function guardOpenRule(call: Omit<Guarded, 'api'>, rule: ACLBindingRule): Promise<void> {
-  // The servers reject a rule without these.
+  // A rule without an auth method or bind type needs no confirmation, because the servers reject it.
   if (rule.AuthMethod === '' || rule.BindType === '' || !admitsEveryone(rule)) return;
   const grant =
     rule.BindType === 'management' ? 'a management token' : `the ${rule.BindType} "${rule.BindName}"`;

@@ -103,7 +103,7 @@ async function accessorOf(api: Api, argument: string): Promise<{ accessor: strin
   return { accessor, isOwn: accessor === own.AccessorID };
 }
 
-/** Returns a file with its content, if that is a secret of this token. */
+/** Returns a file's path and the secret in it, if that secret belongs to the token with this accessor ID. */
 async function fileWithToken(
   { client }: Api,
   accessor: string,

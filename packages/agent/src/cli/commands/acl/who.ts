@@ -37,7 +37,7 @@ Requires a management token. Exits with 2 if the list is too long to be complete
   },
 });
 
-/** Describes how a token or task gets access. `withoutPolicy` names what gives it without a policy. */
+/** Describes how a token or task gets access. `withoutPolicy` labels access that no policy grants, such as "management". */
 function accessText(ways: readonly ACLAccess[] | null, withoutPolicy: string): string {
   const texts = (ways ?? []).map(({ Via, Capabilities, Namespace, Policy }) => {
     const source = Policy === '' ? withoutPolicy : `policy ${Policy}`;

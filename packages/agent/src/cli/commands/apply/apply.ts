@@ -150,7 +150,7 @@ async function removePostponed(
   return (last.Changes ?? []).filter(({ Done }) => Done).map(nameOf);
 }
 
-/** Guards the namespaces and policies that a plan writes, as their own commands do. */
+/** Shows the impact of the namespaces and ACL policies that a plan writes, and asks for confirmation where needed. */
 async function guardAccessChanges(
   call: Guarded,
   { Changes }: ApplyResult,
@@ -161,7 +161,7 @@ async function guardAccessChanges(
   )) {
     const change = Changes?.find((each) => each.Path === Path);
     if (!change) continue;
-    // A policy's file holds only its rules.
+    // A policy's file holds only its rules, so an update takes the other fields from the stored policy.
     const stored =
       Kind === 'policy' &&
       change.Action === 'update' &&

@@ -46,12 +46,13 @@ async function printFailedTasks(
   { Namespace: namespace, Project: id = '' }: GitSource,
   { State, OperationID, Started, Ended }: GitCommit,
 ): Promise<void> {
-  if (State !== 'failed' || OperationID === '') return;
+  const wasSubmitted = OperationID !== '';
+  if (State !== 'failed' || !wasSubmitted) return;
   const all = await client.with({ namespace }).value(routes.jobs.allocations, { params: { id }, signal });
-  const own = (all ?? []).filter(
+  const ofThisRelease = (all ?? []).filter(
     ({ CreateTime }) => CreateTime / 1e6 >= Date.parse(Started) && CreateTime / 1e6 <= Date.parse(Ended),
   );
-  for (const { title, lines } of await failedOutput({ client }, own, signal))
+  for (const { title, lines } of await failedOutput({ client }, ofThisRelease, signal))
     ui.output([`    ${title}`, ...lines].join('\n      '));
 }
 
@@ -73,10 +74,11 @@ export async function printCommitLog(
   return 0;
 }
 
-/** Returns what a log has after the part that was printed. The servers keep only its end. */
+/** Returns the new part of a log. The servers drop a long log's start, so it may have to search for the last printed text. */
 function unprinted(log: string, printed: string): string {
   if (log.startsWith(printed)) return log.slice(printed.length);
-  const end = printed.slice(-200);
+  const overlapLength = 200;
+  const end = printed.slice(-overlapLength);
   return log.includes(end) ? log.slice(log.lastIndexOf(end) + end.length) : log;
 }
 
@@ -98,7 +100,7 @@ export async function followCommit(
     printed = newest.Log;
     await printFailedTasks(context, client, source, newest);
 
-    // Right after the sync, the reason may still be that of an earlier attempt.
+    // A queued commit with a reason waits for a retry. On the first pass, the reason may be left from an earlier attempt.
     const isWaiting = newest.State === 'queued' && newest.Reason !== '' && !isFirst;
     if (!isGitCommitOpen(newest) || isWaiting || source.Paused) return source;
     await context.clock.sleep(followEveryMs, context.signal);

@@ -36,7 +36,7 @@ export function webhookChange(
   return { Enabled, Rotate };
 }
 
-/** Changes a source's webhook, and prints what to enter in the forge. */
+/** Changes a source's webhook, and prints the URL and secret to enter at the Git host. Only a new secret is returned. */
 export async function setWebhook(
   { ui }: CommandContext,
   { client }: Api,

@@ -172,7 +172,7 @@ async function save(
   return input.body.Paused ? 0 : await syncAndShow(context, client, { params: input.params });
 }
 
-/** Syncs a source, follows the commit that this leaves to release, prints the result and returns the exit code. */
+/** Syncs a Git source, follows the release of its newest commit, prints the result and returns the exit code. */
 async function syncAndShow(
   context: CommandContext,
   client: Api['client'],

@@ -49,7 +49,7 @@ export async function readEvents(
   return await readCluster(context, query, onEvents).catch(withLocalHint);
 }
 
-/** Adds to a failed request for the cluster's log that an agent's own log needs no server and no token. */
+/** Rethrows an error from reading the cluster's audit log. A connection or permission error gets a hint to use -local. */
 export function withLocalHint(error: unknown): never {
   const { message } = AppError.from(error);
   if (!connectionProblem(error) && !/Permission denied/.test(message)) throw error;
@@ -57,6 +57,7 @@ export function withLocalHint(error: unknown): never {
   throw new Error(`${message}\n${need} To read this machine's own log, pass -local.`);
 }
 
+/** Reads the cluster's audit log: the newest `limit` events, or with a limit of 0 all of them, page by page. */
 async function readCluster(
   context: CommandContext,
   { flags, criteria, limit }: EventQuery,
@@ -64,6 +65,7 @@ async function readCluster(
 ): Promise<Reading> {
   const { client } = connect(context, flags);
   const { sinceMs, untilMs, kinds, namespace, ...names } = criteria;
+  // The API reads 0 as no bound, so a time before 1970 becomes 1 ns.
   const toNs = (ms: number | undefined): number | undefined => ms && Math.max(1, Math.round(ms) * 1e6);
   let query = { ...names, since: toNs(sinceMs), until: toNs(untilMs), kind: kinds, in_namespace: namespace };
   const newest: AuditEvent[] = [];
@@ -73,9 +75,10 @@ async function readCluster(
   do {
     // One more than the limit shows whether it leaves any out.
     const perPage = limit > 0 ? Math.min(pageSize, limit + 1 - newest.length) : pageSize;
+    // The servers return the newest events first, or with `reverse` the oldest.
     const options = { perPage, nextToken, reverse: limit === 0 };
     const { Calls, Coverage, NextToken } = await client.value(routes.audit.search, { query, options });
-    // Such a server ignores most filters, and has only its newest calls.
+    // Only an older server reports no covered period. It ignores most filters, and has only its newest events.
     if (!(Date.parse(Coverage.Until) > 0))
       throw new Error("The server is too old to keep the cluster's audit log. Upgrade it, or pass -local.");
     if (limit > 0) newest.push(...(Calls ?? []));
@@ -92,7 +95,7 @@ async function readCluster(
   return { coverage: { ...first, Gaps: [...gaps.values()] }, isCut: newest.length > limit };
 }
 
-/** Yields one event for each request in an agent's log: its completion, or at the end its arrival if it has none. */
+/** Yields one event per request in an agent's log: its completion, or at the end its arrival (status 0) if it never completed. */
 async function* requestsIn(files: readonly string[]): AsyncGenerator<AuditEvent> {
   const running = new Map<string, AuditEvent>();
   for await (const { text } of linesOf(files)) {
@@ -105,10 +108,11 @@ async function* requestsIn(files: readonly string[]): AsyncGenerator<AuditEvent>
   yield* running.values();
 }
 
+/** Reads one agent's audit log files: the newest `limit` events, or with a limit of 0 all of them, in batches. */
 async function readFiles(context: CommandContext, query: EventQuery, onEvents: OnEvents): Promise<Reading> {
   const { criteria, limit } = query;
   const { files } = await findAuditLogFiles(context, query.flags, query.files);
-  // An agent's own log shows every request that it has. Older lines have no kind.
+  // Without a filter, every kind matches, including '' for older lines that have none.
   const matches = matcher({
     ...criteria,
     kinds: criteria.kinds?.length ? criteria.kinds : [...auditKinds, ''],
@@ -118,6 +122,7 @@ async function readFiles(context: CommandContext, query: EventQuery, onEvents: O
   for await (const event of requestsIn(files)) {
     if (!matches(event)) continue;
     count += 1;
+    // To bound memory, a full buffer is passed on, or with a limit trimmed to the newest events.
     if (found.push(event) < limit + pageSize) continue;
     if (limit === 0) await onEvents(found);
     found = limit === 0 ? [] : found.slice(-limit);
@@ -132,7 +137,7 @@ export function gapText({ Server, Since, Until, Text }: AuditGap): string {
   return `the events${Server && ` of ${Server}`} ${period}: ${Text}`;
 }
 
-/** Says on standard error what an answer covers. Returns false if a server or a period is missing. */
+/** Prints to standard error which servers and period an audit search covered. Returns false if the log has gaps there. */
 export function reportCoverage({ ui }: CommandContext, { coverage }: Reading): boolean {
   if (!coverage) {
     ui.warn("Searched one agent's files, not the cluster's audit log.");

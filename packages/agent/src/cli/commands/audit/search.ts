@@ -157,6 +157,7 @@ function outcomeText(event: AuditEvent): string {
   return event.ExplanationID === '' ? event.Error : `${event.Error} (${event.ExplanationID})`;
 }
 
+/** Formats an audit event for -json. Status 0 means not completed, and `Count` that it stands for repeats from `Since` on. */
 function jsonLine(event: AuditEvent): string {
   return JSON.stringify({
     id: event.ID,

@@ -13,7 +13,7 @@ function faultsOf({ Faults, Coverage }: AuditCopyReport): string[] {
   return [...(Faults ?? []), ...missing.map((gap) => `it lacks ${gapText(gap)}`)];
 }
 
-/** Verifies the cluster's audit log, and returns the exit code. */
+/** Verifies the cluster's audit log. Returns the exit code: 0 if intact, 1 if damaged, 2 if a server was not checked. */
 export async function verifyCluster(
   { ui }: CommandContext,
   { client }: Pick<Api, 'client'>,
@@ -31,6 +31,7 @@ export async function verifyCluster(
     `==> Signed by ${(Signers ?? []).map(({ Server, KeyID }) => `${Server} (key ${KeyID})`).join(', ')}`,
   );
   const gaps = copies.flatMap(({ Coverage }) => Coverage?.Gaps ?? []);
+  // A `missing` gap (files gone without explanation) counts as a fault. A `silent` gap is a server that did not respond.
   const explained = gaps.filter(({ Cause }) => Cause !== 'missing' && Cause !== 'silent');
   for (const text of new Set(explained.map(gapText))) ui.output(`==> The log lacks ${text}`);
 

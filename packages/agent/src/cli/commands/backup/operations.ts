@@ -64,7 +64,7 @@ function backupsText({ Backups }: BackupSource): string {
   return `${counted(earlier.length + 1, 'backup')}, the last of ${formatTime(Date.parse(last.Time))} with ${formatBytes(last.Bytes)}`;
 }
 
-/** Points to the backups of the deleted volumes that had a volume's name, as before a project was purged. */
+/** Returns hints about the backups of deleted volumes, which have no node, with the same name as this volume. */
 export function deletedNamesakeLines(
   { Sources }: BackupOverview,
   { ID, Namespace, Name }: BackupSource,

@@ -57,7 +57,7 @@ Exits with 2 if the data is in place but a service is not ready, or if a dump wa
     const overview = await readOverview(api);
     const source = findSource(overview, args[0] ?? '', { mayBeLost: true });
     const wanted = flags.text('backup');
-    if (wanted === '') requireEvidentBackup(overview, source, args[0] ?? '');
+    if (wanted === '') requireUnambiguousBackup(overview, source, args[0] ?? '');
     const copies = wanted === '' ? [] : (source.Copies ?? []);
     const found = [...(source.Backups ?? []), ...copies].find(({ ID }) => ID.startsWith(wanted));
     const age = found && `its contents of ${formatAge(Date.parse(found.Time), context.clock.nowMs())}`;
@@ -113,8 +113,11 @@ function replicaLines({ Replicated, Copies }: BackupSource, wanted: string): str
   ];
 }
 
-/** Throws if the newest backup may be of an emptied volume, or of the empty successor of the one that `input` means. */
-function requireEvidentBackup(overview: BackupOverview, source: BackupSource, input: string): void {
+/**
+ * Throws if restoring the newest backup by default could be a mistake: the volume shrank sharply before it, or `input`
+ * is a name rather than an ID, and a deleted volume with backups had that name too.
+ */
+function requireUnambiguousBackup(overview: BackupOverview, source: BackupSource, input: string): void {
   const { ID, Backups, BeforeShrink } = source;
   const doubts = [
     ...(BeforeShrink

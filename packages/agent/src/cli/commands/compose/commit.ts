@@ -12,6 +12,7 @@ interface Checkout {
   readonly env: Readonly<Record<string, string | undefined>>;
 }
 
+/** Runs Git without the repository's file system monitor, and returns its output, or undefined on any failure. */
 async function git({ cwd, env }: Checkout, ...args: string[]): Promise<string | undefined> {
   const options = { cwd, env, timeoutMs: gitTimeoutMs };
   const running = runProgram('git', ['-c', 'core.fsmonitor=false', ...args], options);
@@ -40,6 +41,7 @@ export async function olderCommitWarnings(
   commit: string,
   running = '',
 ): Promise<string[]> {
+  // Takes the hashes without a "-dirty" suffix. An unknown commit gives '', and can't be compared.
   const [own = '', other = ''] = [commit, running].map((each) => /^[0-9a-f]{40,64}/.exec(each)?.[0]);
   const contains = async (a: string, b: string): Promise<boolean> =>
     (await git(checkout, 'merge-base', '--is-ancestor', b, a)) !== undefined;

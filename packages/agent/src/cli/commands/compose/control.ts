@@ -48,7 +48,7 @@ export async function controlServices(
   return code;
 }
 
-/** With `-project-name`, a command needs no file, not even a readable .env. */
+/** Returns the services of the active Compose profiles, or [] if there are none. With -project-name, no file need exist. */
 async function profileServices(
   context: CommandContext,
   flags: Flags<'env-file' | 'file' | 'profile'>,
@@ -58,7 +58,7 @@ async function profileServices(
   return readsFiles ? servicesOfProfiles(await readWithProfiles(context, flags), job) : [];
 }
 
-/** Describes the running containers of services, or without any of all, that their nodes remove when they stop. */
+/** Returns a warning if stopping `services` (all, if empty) removes their containers instead of keeping them. */
 async function unkeptContainerLines(api: Api, job: Job, services: readonly string[]): Promise<string[]> {
   const project = await api.client.value(routes.project.get, { params: { id: job.ID } });
   const unkept = (project.Services ?? [])

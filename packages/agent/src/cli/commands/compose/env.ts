@@ -15,6 +15,7 @@ type Selected = Awaited<ReturnType<typeof selectedComposeJob>>;
 /** A project whose values are changed. It need not exist if a Git source waits for them. */
 type Edited = Omit<Selected, 'job'> & { readonly job: Pick<Selected['job'], 'ID'>; readonly exists: boolean };
 
+/** Connects to the project whose environment is to be changed. It may not exist before its first release from Git. */
 async function selectedForEdit(...[context, flags]: Parameters<typeof selectedComposeJob>): Promise<Edited> {
   const { job: ID } = await selectedComposeNames(context, flags);
   const api = connect(context, flags);
@@ -232,12 +233,13 @@ async function applyEnvChange(context: CommandContext, selected: Edited, body: E
   return NeedsRelease ? incompleteExitCode : 0;
 }
 
-/** Gives values to the Git source that waits to release a project for the first time. */
+/** Stores environment values for a project that a Git source has yet to release. Returns the exit code. */
 async function setFirstValues({ api, session, job }: Edited, body: EnvChange): Promise<number> {
   const stored = await unlessStatus(
     [404],
     api.client.value(routes.project.env, { params: { id: job.ID }, body }),
   );
+  // No Git source waits for this project, so this throws the usual error for a missing one.
   if (!stored) await requireComposeJob(session, job.ID);
   for (const name of Object.keys(body.Items)) session.step(`Stored ${name} for the first release from Git`);
   for (const name of body.Unset) session.step(`Deleted ${name}`);
@@ -259,11 +261,13 @@ function setText(name: string, project: Project): string {
     : `Set ${name}${reachText(row)}`;
 }
 
+/** Describes what `env unset` did to a variable: it reverted an edit made in the cluster, or deleted the stored value. */
 function unsetText(name: string, before: Project, after: Project, hasRollout: boolean): string {
   const row = rowOf(after, name);
   if (!row) return `Deleted ${name}`;
   const isStored = after.StoredValues?.some(({ Name }) => Name === name);
-  return rowOf(before, name)?.IsEdited && (isStored || hasRollout || row.State !== 'live')
+  const wasReverted = rowOf(before, name)?.IsEdited && (isStored || hasRollout || row.State !== 'live');
+  return wasReverted
     ? `Returned ${name} to the value of the last release${reachText(row)}`
     : `Deleted ${name}: services keep its value until the next release`;
 }

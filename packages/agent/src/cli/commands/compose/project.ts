@@ -105,6 +105,7 @@ export async function checkStopTimeout(
 ): Promise<void> {
   if (!flags.has('timeout')) return;
   const seconds = flags.int('timeout');
+  // A negative timeout asks for unlimited time. KillTimeout is in nanoseconds.
   const hurried = tasksOf(await findComposeJob(session, id))
     .filter(({ Name }) => services.length === 0 || services.includes(Name))
     .filter(({ KillTimeout }) => seconds < 0 || KillTimeout < seconds * 1e9);
@@ -156,7 +157,7 @@ const projectDirectory = (cwd: string, flags: Flags<never>): string | undefined 
     ? resolve(cwd, flags.text('project-directory'))
     : undefined;
 
-/** Returns a path as every checkout has it. Of one outside the project's directory, that is `../` and its name. */
+/** Returns a path relative to the project, so that it is the same in every checkout. One outside becomes `../<name>`. */
 function pathInProject(directory: string, path: string): string {
   const inside = relative(directory, path);
   return inside.split(sep)[0] === '..' || isAbsolute(inside)

@@ -111,6 +111,7 @@ export const command = defineCommand({
   },
 });
 
+/** Formats a row of `compose ps`. `isLeaving` marks an instance that still runs, but is being stopped or replaced. */
 function tableRow(instance: ServiceInstance, isLeaving: boolean): string[] {
   const { Service, Allocation, Node, State, ExitCode, Health, Restarts, Ports } = instance;
   const details = [ExitCode ?? Health, isLeaving ? 'outgoing' : ''].filter((each) => each !== '').join(', ');
@@ -170,6 +171,7 @@ export function stoppedReplicas<T extends Listed & Pick<AllocListStub, 'TaskGrou
   for (const { Name } of currentAllocs(allocs)) last.delete(Name);
   return [...last.values()].filter(({ Name, TaskGroup }) => {
     const group = findTaskGroup(job, TaskGroup);
+    // Omits replicas that were scaled away. A stopped service has a count of 0, and its usual one in StoppedCount.
     return !job.Stop && group && allocIndex(Name) < (group.StoppedCount ?? group.Count);
   });
 }

@@ -135,13 +135,13 @@ function runRequestFromFlags(
   };
 }
 
-/** Splits a single `-entrypoint` into words. Docker Compose would drop what follows a shell operator. */
-function entrypointWords(given: readonly string[], literal: (word: string) => string): readonly string[] {
+/** Splits a single `-entrypoint` into words. Rejects a shell operator, after which Docker Compose would drop the rest. */
+function entrypointWords(given: readonly string[], escapeWord: (word: string) => string): readonly string[] {
   const [line = '', ...others] = given;
   if (others.length > 0 || !/\s/.test(line)) return given;
   if (isCutCommand(line))
     throw new UsageError(
       `-entrypoint runs without a shell, so it would end at its first ; & | < or >. Write -entrypoint "sh -c '…'"`,
     );
-  return commandWords(line).map(literal);
+  return commandWords(line).map(escapeWord);
 }

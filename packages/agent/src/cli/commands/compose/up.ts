@@ -197,6 +197,7 @@ async function releaseOrPreview(
   return Object.keys(unplaced).length > 0 ? monitorExit.placementFailure : monitorExit.ok;
 }
 
+/** Asks to confirm a release's destructive effects. Each names the flag that accepts it, and -yes accepts all. */
 async function confirmLosses(
   context: CommandContext,
   flags: FlagsOf<typeof command>,
@@ -217,7 +218,7 @@ const checkoutOf = ({ cwd, env }: CommandContext, { files }: ComposeProject) => 
   env,
 });
 
-/** Returns the files that a release of a project comes from. */
+/** Returns the names of a project's Compose and env files, if known, with their directory in the Git repository, if any. */
 export async function releaseFiles(
   context: CommandContext,
   source: ComposeProject,

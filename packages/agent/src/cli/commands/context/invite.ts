@@ -91,7 +91,7 @@ join-token delete" withdraws it. To end a context's access later, delete its ACL
       TTL: flags.durationMs('ttl') * 1e6,
       Uses: 1,
     };
-    const server = await serverToName(api, apiSettings(flags, context.env).saved);
+    const server = await serverForInvitation(api, apiSettings(flags, context.env).saved);
     const { Token, Stub, Warnings } = await attempting(
       'Error creating the invitation',
       client.value(routes.pki.createJoinToken, { body }),
@@ -106,8 +106,8 @@ join-token delete" withdraws it. To end a context's access later, delete its ACL
   },
 });
 
-/** The address at which this CLI has joined may be one that no server knows, such as a DNS name. */
-async function serverToName(api: Api, saved: SavedContext | undefined): Promise<string> {
+/** Returns a server address for an invitation. Prefers this CLI's own join address, which may be a DNS name no server knows. */
+async function serverForInvitation(api: Api, saved: SavedContext | undefined): Promise<string> {
   const used = await api.reachableAddress();
   if (saved?.joinAddress && saved.address === used && !isLoopbackUrl(used)) return saved.joinAddress;
   return await invitationAddress(api.client, new URL(used).hostname);

@@ -53,9 +53,9 @@ const withoutReplaced = (hosts: readonly KnownHost[]): KnownHost[] =>
       !hosts.slice(at + 1).some(({ id, destination }) => id === host.id || destination === host.destination),
   );
 
-/** Returns the machines that anyone has logged in to. */
+/** Returns the machines' SSH destinations: those that the cluster stores, and those saved only in the CLI's `directory`. */
 export async function knownHosts(client: ApiClient, directory: string): Promise<KnownHost[]> {
-  // The previous release lacks this, so a server answers without its leader.
+  // The previous release lacks this route (404 or 501). A stale read works even if the leader runs that release.
   const stored = await unlessStatus(
     [404, 501],
     client.value(routes.machine.contacts, { options: { stale: true } }),

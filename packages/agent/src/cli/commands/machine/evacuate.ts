@@ -27,7 +27,7 @@ interface Evacuation {
   readonly outages: readonly string[];
 }
 
-/** Describes the evacuation of a node. */
+/** Previews draining a node and moving its volumes: `notes` are temporary effects, and `outages` what would stay down. */
 export async function previewEvacuation(api: Api, nodeId: string): Promise<Evacuation> {
   const volumes = await volumesToDrain(api, nodeId);
   const impact = await api.client.value(routes.overview.impact, { query: { action: 'drain', node: nodeId } });
@@ -35,19 +35,19 @@ export async function previewEvacuation(api: Api, nodeId: string): Promise<Evacu
     ({ Namespace, Name }) => `Volume ${Name} (${Namespace}) moves, and its jobs stop briefly.`,
   );
   const waits = failingGroups(impact).map((line) => `The removal waits for ${line}.`);
-  const following = volumes.flatMap(({ AllocIDs }) => AllocIDs ?? []);
+  const movingWithVolumes = volumes.flatMap(({ AllocIDs }) => AllocIDs ?? []);
   return {
     notes: [...moves, ...warningLines(interruptionWarnings(impact)), ...waits],
     outages: warningLines([
       ...soleRoleWarnings(impact),
-      ...strandedWarnings(impact, following, 'they go down, or hold up the removal'),
+      ...strandedWarnings(impact, movingWithVolumes, 'they go down, or hold up the removal'),
     ]),
   };
 }
 
 /**
- * Returns once nothing runs on a node. The servers do the work, and a repetition waits for an earlier run's. The drain
- * has no deadline, so it never forces. @throws Error if a volume can't move, or the drain is canceled
+ * Drains a node, moves its volumes, and returns once nothing runs on it. A rerun waits for the drain that is under way.
+ * `Deadline: 0` means none, so nothing is stopped by force. @throws Error if a volume can't move, or the drain is canceled
  */
 export async function evacuate(context: CommandContext, api: Api, plan: MachineRemovalPlan): Promise<void> {
   const { NodeID, Name, HasIngress } = plan;
@@ -67,7 +67,7 @@ export async function evacuate(context: CommandContext, api: Api, plan: MachineR
     throw new AppError('conflict', `a volume has arrived on ${Name}: run this command again`);
 }
 
-/** A drain lets batch jobs finish. */
+/** Prints the batch jobs that run on a node, because its drain waits for them to finish. */
 async function printBatchJobs({ ui }: CommandContext, api: Api, id: string): Promise<void> {
   const query = { brief_jobs: true };
   const allocs = (await api.client.value(routes.nodes.allocations, { params: { id }, query })) ?? [];

@@ -56,7 +56,7 @@ After a failure or an interruption, run the same command again. It exits with 2 
     const plan = await readPlan(removal, args[0] ?? '');
     const destination = flags.text('ssh') || plan.Destination;
     // Obstacles count only after the login: an earlier run's reset may be changing the servers right now.
-    if (plan.State === 'running') requireLogin(removal, plan, destination);
+    if (plan.State === 'running') requireSshRemoval(removal, plan, destination);
     if (destination === '') return await remove(removal, plan, undefined);
 
     let isLoggedIn = false;
@@ -96,7 +96,7 @@ function readPlan({ api, context }: Removal, machine: string): Promise<MachineRe
   ).catch(explainRefusal);
 }
 
-/** Reads the plan, and gives an obstacle a moment to pass, since a busy server can fail a single health check. */
+/** Reads the removal plan, and retries briefly while something blocks it: a busy server can fail a single health check. */
 async function readSettledPlan(removal: Removal, machine: string): Promise<MachineRemovalPlan> {
   const unobstructed = await poll(removal.context, { everyMs: 2_000, forMs: obstacleWaitMs }, async () => {
     const plan = await readPlan(removal, machine);
@@ -105,7 +105,11 @@ async function readSettledPlan(removal: Removal, machine: string): Promise<Machi
   return unobstructed || (await readPlan(removal, machine));
 }
 
-function requireLogin({ context, flags }: Removal, plan: MachineRemovalPlan, destination: string): void {
+/**
+ * Throws unless a running machine can be removed over SSH: this CLI must not use that server's own credentials, and
+ * `destination` must be known. If it is not, a reason that blocks the removal anyway (`Obstacle`) is reported first.
+ */
+function requireSshRemoval({ context, flags }: Removal, plan: MachineRemovalPlan, destination: string): void {
   const { saved } = apiSettings(flags, context.env);
   if (saved?.isMachine && readContextFile(join(saved.dataDir, 'server', 'node-id'))?.trim() === plan.ServerID)
     throw refusal(plan, 'this CLI would lose its access half way. Run the command on another machine');
@@ -168,7 +172,7 @@ async function approve(
     return false;
   }
 
-  // A machine that only seems dead, as while it reboots, would be parted from its volumes.
+  // Scripts need -yes for an outage, or if a down machine, which may only be rebooting, has a volume's only copy.
   const hasLoss = work?.outages.length || (plan.State === 'down' && plan.OnlyCopies?.length);
   await (hasLoss ? confirmUnnamedLoss : confirmNamedLoss)(context, lines, flags.bool('yes'));
   return true;
@@ -183,7 +187,7 @@ async function remove(
   const { ui } = context;
   const deletesData = flags.bool('delete-data');
   if (plan.Obstacle !== '') throw refusal(plan, plan.Obstacle);
-  if (plan.State === 'running') requireLogin(removal, plan, machine?.host.name ?? '');
+  if (plan.State === 'running') requireSshRemoval(removal, plan, machine?.host.name ?? '');
   else if (machine) requireNoOnlyCopy(removal, plan);
   if (!(await approve(removal, plan, machine))) return 0;
 

@@ -113,7 +113,10 @@ function checkIndex(flags: Flags<'check-index'>): number | undefined {
   );
 }
 
-/** Returns null if the flags end no exemption, so that the servers keep what they have. */
+/**
+ * Returns the namespaces that stay exempt from confinement, each with the setting that it is exempt from. Passing true
+ * for a setting ends all exemptions from it. Returns null if none ends, so that the servers keep what they have.
+ */
 function remainingExemptions(
   { ExemptNamespaces }: SchedulerConfiguration,
   flags: FlagsOf<typeof setConfig>,

@@ -89,8 +89,8 @@ since. -force skips this check. If -namespace differs from the file's, it stores
 });
 
 /**
- * Guards the items that a write would delete, and returns the modify index of the variable that it may replace. A token
- * that may not read the variable can only create it.
+ * Asks to confirm the items that a write would delete, and returns the index for its check-and-set: 0 for a new
+ * variable, or 'unreadable' if the token may not read it, and so can only create it.
  */
 async function replaceableIndex(
   context: CommandContext,
@@ -103,15 +103,17 @@ async function replaceableIndex(
   const read = await attempting('Error creating variable', unlessStatus([403], reading));
   if (!read) return 'unreadable';
   const stored = read.found;
-  // The write will fail.
+  // The servers will reject the outdated index, so there is nothing to confirm.
   if (checkIndex !== undefined && checkIndex !== stored?.ModifyIndex) return checkIndex;
 
   const names = Object.keys(stored?.Items ?? {})
     .filter((key) => !Object.hasOwn(Items ?? {}, key))
     .map((key) => JSON.stringify(key))
     .join(', ');
+  const isAccepted = false;
   const loss = `Replacing ${JSON.stringify(path)} deletes its other items: ${names}. "serai var patch" keeps them.`;
-  await confirmUnnamedLoss(context, names ? [loss] : [], false, checkIndex === undefined ? '-force' : '-yes');
+  const acceptingFlag = checkIndex === undefined ? '-force' : '-yes';
+  await confirmUnnamedLoss(context, names ? [loss] : [], isAccepted, acceptingFlag);
   return stored?.ModifyIndex ?? 0;
 }
 

@@ -145,7 +145,7 @@ const jwksUrl = ({ env }: CommandContext, flags: FlagsOf<typeof command>): strin
 
 type SetupNames = Pick<VaultSetup, 'mount' | 'role' | 'keyValue'>;
 
-/** Returns the names that the flags give, or else those of the earlier setup. If Vault can't be read, the steps report that. */
+/** Returns Vault's auth path, role and KV path: from flags, an earlier setup, or defaults. Later steps report read errors. */
 export async function setupNames(
   flags: FlagsOf<typeof command>,
   read: (path: string) => Promise<{ readonly data: Readonly<Record<string, unknown>> }>,
@@ -155,6 +155,7 @@ export async function setupNames(
   const mount = plain(flags, 'auth-path');
   const role = await field(`auth/${mount}/config`, 'default_role');
   const policy = role && (await field(`sys/policies/acl/${role}`, 'policy'));
+  // The policy of an earlier setup has rules such as: path "<KV path>/data/{{identity.…}}".
   const keyValue = /path "([^"{]+?)\/(data\/|metadata\/)?\{\{identity\./.exec(policy)?.[1];
 
   return {

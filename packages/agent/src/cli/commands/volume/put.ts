@@ -80,7 +80,7 @@ async function putVolume(
   return 1;
 }
 
-/** Says that the namespace has a volume with this name, since a job could then start on the second, empty one. */
+/** Returns a warning if the namespace has a volume with this name, since a job could then start on the new, empty one. */
 async function namesakeLines(
   client: ApiClient,
   { Name, Namespace }: ReturnType<typeof parseVolume>,

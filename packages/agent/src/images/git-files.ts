@@ -17,5 +17,6 @@ export async function unignoredFiles(
   const options = { cwd, env, timeoutMs: gitListTimeoutMs, keptLength: maxGitListLength };
   const result = await mustRunProgram('git', args, options).catch(() => undefined);
   const lines = result?.stdout.split('\0').slice(0, -1);
+  // With -t, a line is a status letter, a space and the path. "?" means untracked.
   return lines && new Map(lines.map((line) => [line.slice(2), !line.startsWith('?')]));
 }

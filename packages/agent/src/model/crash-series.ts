@@ -76,7 +76,7 @@ const restartedExits = (events: readonly TaskEvent[]): TaskEvent[] =>
     return Type === 'Terminated' && !wasStopped && next?.Type === 'Restarting' && !isRequestedRestart(next);
   });
 
-/** Returns the event of a task's last failure. Exit code 0 is one if it ends the second short run in a row. */
+/** Returns the event of a task's last failure. Even exit code 0 counts as a failure if it ends the second short run in a row. */
 function lastFailureEvent(state: TaskState): TaskEvent | undefined {
   const events = state.Events ?? [];
   const cause = rootCauseEvent(state);

@@ -64,6 +64,7 @@ export function withDependentRestarts(
   }: { readonly kept?: readonly string[]; readonly skipped?: readonly string[] } = {},
 ): Job {
   if (current.Stop || job.Stop) return job;
+  // Allocations are matched to their job by its `CreateIndex`.
   const next = { ...job, CreateIndex: current.CreateIndex };
   const causes = (job.TaskGroups ?? []).flatMap((group) => {
     const { Name, Count } = group;

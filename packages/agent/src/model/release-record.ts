@@ -36,7 +36,7 @@ export function withRelease(submitted: Job, current: Job | undefined, pulled: re
   return withRuns(pinned, current);
 }
 
-/** Whether a group has other seeds than in `current`, or those of a release that has not succeeded. */
+/** Whether the files that fill a group's volumes (seeds) differ from `current`'s, or their release has not succeeded. */
 function hasNewSeeds(group: TaskGroup, current: Job | undefined): boolean {
   const seeds = seedSourcesOf(group);
   const { HasNewSeeds, IsUnfinished } = groupRelease(current, group.Name) ?? {};

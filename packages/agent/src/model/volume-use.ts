@@ -141,8 +141,8 @@ export const runsDatabase = ({ task, readOnly }: VolumeUse, database?: VolumeDat
   !readOnly && task.Name === database?.Task;
 
 /**
- * Whether a task can load a dump into a volume, by default the one that the volume waits for. Without a `backup` block,
- * it has the recipe of the volume's database, which would load another command's dump into the wrong database.
+ * Whether a task can load a dump into a volume: the `given` one, or else the one that the volume waits for. Without a `backup`
+ * block, the task uses the built-in commands (recipe) for its database, which can load only a dump that a recipe has made.
  */
 export function canLoadDump(
   use: VolumeUse,

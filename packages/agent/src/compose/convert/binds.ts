@@ -47,7 +47,7 @@ export function addCopy(mount: ComposeMount, mounts: Mounts): void {
   remark(`${source} is copied to the cluster`, 'detail');
 }
 
-/** Refuses a copy of a path that a service writes to, unless the file declares that it holds no data. */
+/** Rejects a per-instance copy of a bind mount that a service writes to, unless the mount declares that it holds no data. */
 function checkMayBeCopy(mount: ComposeMount, context: ServiceContext): void {
   const { source, holds } = mount;
   if (holds === 'files' || !context.writers.has(dataKeyOf(mount, context))) return;

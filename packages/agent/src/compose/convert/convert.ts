@@ -150,18 +150,19 @@ export function convertCompose(source: ComposeProject): ConvertedStack {
 }
 
 /**
- * Returns the names of the variables and env files that some services use, with those in `traced`. Undefined if they
- * are all the services of the chosen profiles.
+ * Returns the names of the variables and env files that the `named` services use, plus those in `alreadyKnown`. Undefined if
+ * they are all the services of the chosen profiles.
  */
 export function namesUsedBy(
   source: ComposeProject,
   named: readonly string[],
-  traced: readonly string[],
+  alreadyKnown: readonly string[],
 ): string[] | undefined {
   const { file } = resolveCompose({ ...source, named });
   if (Object.keys(file.services).every((name) => named.includes(name))) return undefined;
 
-  // Services share text through anchors and `extends`, so each use carries its name through the merge.
+  // Services share text through anchors and `extends`, so each interpolated value is tagged with its variable's name, between
+  // two Unicode noncharacters. The keys that choose files and services need their plain values.
   const { allServices, volumes, networks, configs, secrets } = resolveCompose(source, undefined, (path) =>
     /^include|\.(extends|profiles)\b/.test(path)
       ? undefined
@@ -170,7 +171,7 @@ export function namesUsedBy(
   const text = JSON.stringify(named.map((name) => allServices[name]));
   const shared = [volumes, networks, configs, secrets].flatMap((section) => Object.entries(section));
   const mounted = JSON.stringify(shared.filter(([name]) => text.includes(`"${name}`)));
-  const written = (text + mounted).match(/(?<=\uFDD0)\w+/g) ?? [];
+  const interpolated = (text + mounted).match(/(?<=\uFDD0)\w+/g) ?? [];
 
   const used = new UsedValues(source);
   const files = filesOf(source, used);
@@ -178,9 +179,11 @@ export function namesUsedBy(
     ...file,
     services: Object.fromEntries(named.map((name) => [name, mappingOf(file.services[name])])),
   };
+  // Reading the services' label files and environments records their variables in `used`.
   for (const service of Object.values(withMarkedLabelFiles(own, files, new Marks()).services))
     serviceVariables(service, { ...files, remark: () => undefined });
-  const names = [...traced, ...written, ...passedVariables(own, ({ build }) => mappingOf(build)['args'])];
+  const buildArgs = passedVariables(own, ({ build }) => mappingOf(build)['args']);
+  const names = [...alreadyKnown, ...interpolated, ...buildArgs];
   for (const name of names) used.use(name);
   return [...new Set([...names, ...used.given.keys(), ...used.ofCluster.keys()])];
 }
@@ -198,20 +201,22 @@ function copiesOf(
     try {
       copies.set(key, { ...files?.envFile(path) });
     } catch {
-      // It has the raw format, or needs a variable of its service.
-      copies.set(key, { ...files?.envFile(path, true) });
+      // The file has `format: raw`, or needs a variable of its service.
+      const isRaw = true;
+      copies.set(key, { ...files?.envFile(path, isRaw) });
     }
   return new Map([...copies].filter(([, values]) => Object.keys(values).length > 0));
 }
 
-/** Adds the labels of each service's `label_file` to its own, with marks. */
+/** Adds the labels of each service's `label_file` to its own. `marks` leaves a placeholder for each variable in them. */
 function withMarkedLabelFiles(marked: ComposeFile, files: ComposeProjectFiles, marks: Marks): ComposeFile {
   const mark = marks.at('services.*.labels');
+  const isRaw = false;
   const services = Object.entries(marked.services).map(([name, service]) => {
     const earlier: Record<string, string> = {};
     try {
       for (const path of stringList(service['label_file']))
-        Object.assign(earlier, files.envFile(path, false, { earlier, mark }));
+        Object.assign(earlier, files.envFile(path, isRaw, { earlier, mark }));
     } catch {
       // The conversion reports it, with the service's name.
     }
@@ -226,7 +231,7 @@ const passedVariables = ({ services }: ComposeFile, listIn: (service: YamlMappin
     .flatMap((service) => Object.entries(keyValuePairs(listIn(service))))
     .flatMap(([name, value]) => (value === undefined ? name : []));
 
-/** Returns the stored env files of the services of other profiles, which the cluster must keep. */
+/** Lists the stored env files of other profiles' services, which the cluster must keep. It needs only their names, hence ''. */
 function unreadEnvFiles(file: ComposeFile, cluster: ClusterValues | undefined, { given }: UsedValues) {
   return envFilePaths(file.allServices)
     .map(envFileName)

@@ -25,7 +25,7 @@ const entryOf = (section: YamlMapping, name: string): YamlMapping =>
 export const isOptionalDependency = (section: YamlMapping, name: string): boolean =>
   scalarString(entryOf(section, name)['required']) === 'false';
 
-/** Services that are not in the job are not waited for. */
+/** Returns a service's dependencies on `services`. One on any other service is dropped, since that is not in the job. */
 function dependenciesIn(services: readonly ComposeService[], service: ComposeService): Dependency[] {
   return [...dependenciesOf(service.section)].flatMap(([name, how]) => {
     const other = services.find((each) => each.name === name);
@@ -48,13 +48,16 @@ function waitsFor(services: readonly ComposeService[], group: string, target: st
 
 /** Describes when a service without a health check counts as healthy. */
 function readySign({ network, ports, section }: ComposeService): string {
-  const isAwaited = network === 'bridge' && healthTestOf(section) !== undefined;
-  return isAwaited && ports.some(({ protocol }) => protocol === 'tcp')
+  const mayProbePorts = network === 'bridge' && healthTestOf(section) !== undefined;
+  return mayProbePorts && ports.some(({ protocol }) => protocol === 'tcp')
     ? 'accepts connections'
     : 'has run for a few seconds';
 }
 
-/** Reports what a dependency loses, and returns the part that its service's group waits for, if any. */
+/**
+ * Returns the dependency that a service's group waits for, if any, and reports what can't be honored. Services that share a
+ * network through `network_mode` form one group, named after the network's owner, and start together.
+ */
 function groupDependency(given: Dependency, context: Context): Dependency | undefined {
   const { services, file, findings, selected } = context;
   const { service, other, condition, restarts } = given;

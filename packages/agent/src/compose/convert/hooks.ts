@@ -24,7 +24,10 @@ const preStopNs = 5 * minute;
 const hooksIn = (section: YamlMapping, key: string): YamlMapping[] =>
   [section[key] ?? []].flat().map(mappingOf);
 
-/** Returns the blocks for a service's hooks. Call it before `environment.toHcl`, which holds their concealed values. */
+/**
+ * Returns the blocks for a service's hooks. Values that may be secret are concealed: the job gets a reference to an environment
+ * variable instead. Call this before `environment.toHcl`, which writes those variables.
+ */
 export function hookBlocks(
   { section }: ComposeService,
   context: ServiceContext,
@@ -35,10 +38,9 @@ export function hookBlocks(
   return Object.entries(timeouts).flatMap(([key, timeoutNs]) =>
     hooksIn(section, key).map((hook, at) => {
       const hookIn = (own: YamlMapping): YamlMapping => hooksIn(own, key)[at] ?? {};
-      const [command, ...args] = environment.conceal(
-        (own) => commandWords(hookIn(own)['command']),
-        undefined,
-      );
+      const wordsIn = (own: YamlMapping): string[] => commandWords(hookIn(own)['command']);
+      const noEarlierCommand = undefined;
+      const [command, ...args] = environment.conceal(wordsIn, noEarlierCommand);
       if (!command)
         throw new AppError('invalid', `hook ${at + 1} of "${key}" has no command: write "- command: …"`);
       const variables = Object.entries(keyValuePairs(hook['environment'])).flatMap(([name, value]) => {

@@ -20,8 +20,8 @@ interface KeyOwner {
 }
 
 /**
- * Returns the error for a setting that can't have its effect, or only a detail if the file acknowledges its key.
- * `key` is the path in the service or the file, and any end of it acknowledges it.
+ * Returns the error for an unsupported setting, or only a note if `x-serai-ignore` lists its key. `key` is the dotted path in
+ * the service or the file, and any suffix of it matches: `c` ignores `a.b.c`.
  */
 export function rejection({ file, serviceName }: KeyOwner, key: string, problem: string): Finding {
   const own = serviceName === undefined ? [] : stringList(file.services[serviceName]?.[ignoreKey]);
@@ -35,13 +35,17 @@ export function rejection({ file, serviceName }: KeyOwner, key: string, problem:
   };
 }
 
-/** `path` is the value's path in the table, and `shown` its path in messages. */
+/**
+ * Returns the errors and warnings for a value and the keys below it. `path` is its pattern in the table of Compose keys, where
+ * `*` is any name and `[]` a list item. `shown` is its path in messages. `parents` has the paths whose keys the table lists.
+ */
 function findingsIn(value: unknown, path: string, shown: readonly string[], owner: KeyOwner): Finding[] {
   const rule = rules.get(path);
   const key = shown.join('.');
   const { file, serviceName } = owner;
   const reject = (text: string): Finding[] => [rejection(owner, key, `${JSON.stringify(key)} ${text}`)];
-  if (value === null || rule?.except?.includes(scalarString(value) ?? '')) return [];
+  const asksForDefault = value === null || rule?.except?.includes(scalarString(value) ?? '');
+  if (asksForDefault) return [];
   if (rule?.support === 'rejected' && !rule.isHarmless?.(value, mappingOf(file.services[serviceName ?? ''])))
     return reject(`is not supported: ${rule.text}`);
   if (rule?.support === 'rejected') return [];

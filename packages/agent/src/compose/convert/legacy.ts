@@ -24,7 +24,7 @@ export function legacyHostVolume(label: string, { namespace, job, existingVolume
 export const isLegacyCopy = (target: string, context: ServiceContext): boolean =>
   earlierSourceOf(target, context).startsWith(`${legacyFilesDirectory}/`);
 
-/** Refuses to turn such a copy into a volume, unless the file asks for one. */
+/** Refuses to turn a mount that runs as a read-only copy into a volume, unless it declares what it `holds`: files or data. */
 export function checkMayBecomeVolume({ source, target, holds }: ComposeMount, context: ServiceContext): void {
   if (!holds && isLegacyCopy(target, context))
     context.remark(
@@ -40,8 +40,9 @@ export function checkKeepsRestarts(
 ): void {
   const before = context.earlier?.get(name);
   const wasRestarted = context.restartsByDefault && before && before.task?.RestartPolicy?.Attempts !== 0;
-  const isImplied = restart.kind === 'never' && composeRestart(section, 'on-failure').kind !== 'never';
-  if (wasRestarted && isImplied && !context.awaited.has(name))
+  const isNeverByDefault = restart.kind === 'never' && composeRestart(section, 'on-failure').kind !== 'never';
+  const runsToCompletion = context.awaited.has(name);
+  if (wasRestarted && isNeverByDefault && !runsToCompletion)
     context.remark(
       'has been restarted after a crash, and would stay down from now on. To keep the restarts, add "restart: on-failure". Otherwise, add restart: "no"',
       'error',

@@ -34,7 +34,10 @@ const isObviousSecret = (name: string, value: string): boolean =>
   (/PRIVATE KEY|:\/\/[^\s/:@]{0,200}:[^\s/@$][^\s/@]{0,200}@|password ?[:=] ?[^\s$"']/i.test(value) ||
     isComposeSecret(name, value));
 
-/** Whether a key that can't be concealed has a value that may be secret. Labels have public parts, such as a route's host. */
+/**
+ * Whether a use of a variable puts a possible secret into the job as plain text. An indirect use only tests it, and a concealed
+ * one is stored encrypted. Public keys and labels hold values such as hosts, so only obvious secrets count there.
+ */
 function isExposed({ name, text, path, isIndirect, isConcealed }: Mark): boolean {
   if (isIndirect || isConcealed || text === '' || isAmong(['services.*.build'], path)) return false;
   if (isAmong(publicKeys, path) || /^services\..*\.labels\b/.test(path)) return isObviousSecret(name, text);

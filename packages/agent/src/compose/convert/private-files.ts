@@ -34,7 +34,7 @@ function privateFiles(
   });
 }
 
-/** Mounts an item of the job's variable instead of a private file. */
+/** Stores an env file or secret file in the job's encrypted variable, and mounts it from there. Uploads are not encrypted. */
 function mountPrivateFile(path: string, target: string, mounts: Mounts): void {
   const { localFile, secrets, serviceName } = mounts.context;
   const found = localFile(path);
@@ -48,14 +48,15 @@ function mountPrivateFile(path: string, target: string, mounts: Mounts): void {
   mountSecretFile({ ...found, bytes: found.bytes }, { add, target }, mounts);
 }
 
-/** Refuses to take an env file out of a mount because this checkout lacks it. The cluster replaces only its values. */
+/** Rejects a release that would drop a mounted env file because this checkout lacks it. The cluster fills in only its values. */
 export function checkEnvFilesStay({ source, target }: ComposeMount, { context }: Mounts): void {
   const { file, envPaths = [], absolute, localFile, remark } = context;
   for (const path of [...envPaths, ...envFilePaths(file.services)].map(absolute)) {
     const below = pathBelow(absolute(source), path);
     if (below === undefined || localFile(path)) continue;
     const place = posix.join(target, below);
-    if (earlierSourceOf(place, context).startsWith('secrets/'))
+    const isMountedNow = earlierSourceOf(place, context).startsWith('secrets/');
+    if (isMountedNow)
       remark(
         `would lose ${place}, since ${path} does not exist: copy it from the checkout that released it, or mount only the paths that the service needs`,
         'error',
@@ -63,7 +64,7 @@ export function checkEnvFilesStay({ source, target }: ComposeMount, { context }:
   }
 }
 
-/** Mounts the source of a bind mount from the job's variable if it is a private file, and returns whether it is. */
+/** Mounts a bind mount's source from the job's encrypted variable if it is an env or secret file. Returns whether it is. */
 export function mountIfPrivate({ source, target }: ComposeMount, mounts: Mounts): boolean {
   const path = mounts.context.absolute(source);
   const isEnvFile = /(\.env|[/\\]\.env\.[^/\\]*)$/.test(path);
@@ -73,8 +74,8 @@ export function mountIfPrivate({ source, target }: ComposeMount, mounts: Mounts)
 }
 
 /**
- * Returns what the upload of a mounted directory leaves out. Each private file in it is uploaded empty, as the place
- * where the service gets its content from the job's variable.
+ * Returns what the upload of a mounted directory leaves out. Each env file or secret file in it is uploaded empty, as a mount
+ * point for its content from the job's encrypted variable.
  */
 export function withheldFrom(
   { source, target }: ComposeMount,

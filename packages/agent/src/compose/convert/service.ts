@@ -258,17 +258,17 @@ function processOptions(service: YamlMapping, context: ServiceContext): HclNode[
   ];
 }
 
-/** Returns the lower of the limits that `cpus` and `cpu_quota` set. */
+/** Returns the lower of the limits that `cpus` and `cpu_quota` set, as a CFS period and quota in microseconds. */
 function cpuLimitOf(service: YamlMapping, cpus: number): HclNode[] {
-  const periodUs = cpuSetting(service, 'cpu_period', 1_000, 1_000_000);
-  const quotas = [cpus * (periodUs ?? cpuPeriodUs), cpuSetting(service, 'cpu_quota', 1_000, 1e9) ?? 0].filter(
-    (us) => us > 0,
-  );
+  const [minUs, maxPeriodUs, maxQuotaUs] = [1_000, 1_000_000, 1e9];
+  const periodUs = cpuSetting(service, 'cpu_period', minUs, maxPeriodUs);
+  const quotaUs = cpuSetting(service, 'cpu_quota', minUs, maxQuotaUs);
+  const quotas = [cpus * (periodUs ?? cpuPeriodUs), quotaUs ?? 0].filter((us) => us > 0);
   return [
     ...attribute('cpu_cfs_period', periodUs),
     ...attribute(
       'cpu_cfs_quota',
-      quotas.length > 0 ? Math.max(1_000, Math.round(Math.min(...quotas))) : undefined,
+      quotas.length > 0 ? Math.max(minUs, Math.round(Math.min(...quotas))) : undefined,
     ),
   ];
 }

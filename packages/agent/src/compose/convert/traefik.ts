@@ -82,18 +82,18 @@ const secureAddresses = ({ routes }: TraefikRouter<Source>): string[] =>
     });
 
 /**
- * Translates each service on its own: the ingress applies priorities and the middlewares of other services. Only the
- * problems and notes come from the whole stack.
+ * Returns the routers in the services' Traefik labels, with their problems. Each service is translated alone, since the ingress
+ * applies priorities and other services' middlewares itself. A second translation of all together finds problems and notes.
  */
 function checkedRouters(sources: readonly Source[]): TraefikRouter<Source>[] {
   const shared = middlewareDefinitions(sources.map(({ labels }) => labels));
-  const borrowedProblem = (middleware: IngressMiddleware): string | undefined => {
+  const problemWithShared = (middleware: IngressMiddleware): string | undefined => {
     if (middleware.Kind !== 'reference') return middlewareProblem(middleware);
     const { chain } = expandMiddlewares([middleware.Name], (name) => shared.get(name));
     return closingReason(chain) ?? chain.map(middlewareProblem).find(Boolean);
   };
   const routers = sources.flatMap((source) =>
-    translateTraefikLabels([source], { middlewareProblem: borrowedProblem }),
+    translateTraefikLabels([source], { middlewareProblem: problemWithShared }),
   );
   const together = translateTraefikLabels(sources, { middlewareProblem });
   const withTls = new Map(
@@ -103,9 +103,9 @@ function checkedRouters(sources: readonly Source[]): TraefikRouter<Source>[] {
   );
   return routers.map((router) => {
     const same = together.filter(({ source, name }) => source === router.source && name === router.name);
-    const closed = same.find(({ problem }) => problem !== undefined);
-    if (closed) return closed;
-    // Traefik's own configuration decides whether this one gets requests for HTTPS.
+    const rejected = same.find(({ problem }) => problem !== undefined);
+    if (rejected) return rejected;
+    // `either` has no TLS label, so only Traefik's own configuration says whether the router gets HTTPS requests.
     const rival = router.scheme === 'either' && secureAddresses(router).find((each) => withTls.has(each));
     const unclear = rival
       ? `the router ${withTls.get(rival)} has the same host and path with TLS, so this one needs tls=true or entrypoints=web`

@@ -280,7 +280,7 @@ function subpathLabel(
   return labelOfPath(label, subpath);
 }
 
-/** Whether a volume is a tmpfs that only one container mounts, and that the project does not run as a Docker volume. */
+/** Whether a tmpfs volume can become a container's own tmpfs: nothing else mounts it, and it is not a Docker volume already. */
 function isOwnTmpfs(key: string, context: ServiceContext): boolean {
   const declared = mappingOf(context.file.volumes[key]);
   if (mappingOf(declared['driver_opts'])['type'] !== 'tmpfs') return false;

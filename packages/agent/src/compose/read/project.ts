@@ -75,7 +75,7 @@ export const readProjectEnv = (
   env: Variables,
 ): Variables => expandEnv({ shell: env, texts: [readEnvText(directory, envFiles, env)] }).variables;
 
-/** Returns the checked text of those env files. */
+/** Returns the joined text of `envFiles`, or else of the directory's optional `.env`. Throws if a file doesn't parse. */
 export function readEnvText(
   directory: string,
   envFiles: readonly string[] | undefined,
@@ -101,7 +101,7 @@ export interface EnvSources {
   readonly texts: readonly string[];
 }
 
-/** Returns a project's variables, and the names that each is built from. A line finds in `stored` what all else lacks. */
+/** Returns a project's variables, and the names that each is built from. `stored` has the cluster's values, as a fallback. */
 export function expandEnv(
   { shell, texts }: EnvSources,
   stored: Variables = {},
@@ -109,9 +109,9 @@ export function expandEnv(
   const references = new Map<string, Set<string>>();
   let variables = shell;
   for (const text of texts) {
-    const onUse = (name: string, line: string): void => {
-      if (!Object.hasOwn(variables, line))
-        references.set(line, (references.get(line) ?? new Set()).add(name));
+    const onUse = (name: string, assigned: string): void => {
+      const isOverridden = Object.hasOwn(variables, assigned);
+      if (!isOverridden) references.set(assigned, (references.get(assigned) ?? new Set()).add(name));
     };
     variables = { ...parseEnvFile(text, '.env', variables, { earlier: stored, onUse }), ...variables };
   }
@@ -128,7 +128,7 @@ export function composeEnvFiles(cwd: string, given: readonly string[], env: Vari
   return names.length > 0 ? names.map((name) => resolve(cwd, name)) : undefined;
 }
 
-/** A pipe or device has no size, and may never end. */
+/** Reads a file of at most `maxComposeBytes`. It counts while reading, since a pipe or device has no size and may never end. */
 function boundedBytes(path: string): Buffer {
   const bytes = Buffer.allocUnsafe(maxComposeBytes + 1);
   const file = openSync(path, 'r');

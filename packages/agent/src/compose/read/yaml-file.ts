@@ -39,7 +39,7 @@ export function parseComposeYaml(text: string, filename: string): YamlMapping {
   return value;
 }
 
-/** Parses a Compose file, and keeps nothing of it. @throws AppError `invalid` with the location */
+/** Parses a Compose file without caching the result. @throws AppError `invalid` with the location */
 export function parseUnsharedYaml(
   text: string,
   filename: string,

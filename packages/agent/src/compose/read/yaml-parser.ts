@@ -9,8 +9,8 @@ export const maxComposeEntries = 50_000;
 export const maxComposeDepth = 100;
 
 /** The lexemes that begin or separate entries, and those that the lexer adds to the source's own. */
-const indicators = [':', '-', '?', ','];
-const markers: readonly string[] = [CST.DOCUMENT, CST.FLOW_END, CST.SCALAR];
+const entryIndicators = [':', '-', '?', ','];
+const syntheticLexemes: readonly string[] = [CST.DOCUMENT, CST.FLOW_END, CST.SCALAR];
 
 /** Throws the error for a problem at an offset of the source. */
 type Fail = (offset: number, message: string) => never;
@@ -46,14 +46,14 @@ export function parseBoundedYaml(
   return document;
 }
 
-/** Returns the offset at which a source has too many entries, if it does. That takes a third of the time of parsing it. */
+/** Returns the offset at which YAML has too many keys and list items, if it does. It takes a third of the time of parsing. */
 function offsetOfExcess(source: string): number | undefined {
   let entries = 0;
   let offset = 0;
   let lastIndicator = '';
   for (const lexeme of source.length > maxComposeEntries ? new Lexer().lex(source) : []) {
-    if (!markers.includes(lexeme)) offset += lexeme.length;
-    if (!indicators.includes(lexeme)) continue;
+    if (!syntheticLexemes.includes(lexeme)) offset += lexeme.length;
+    if (!entryIndicators.includes(lexeme)) continue;
     // A comma after a key only ends its entry.
     if (lexeme !== ',' || lastIndicator !== ':') entries += 1;
     if (entries > maxComposeEntries) return offset;

@@ -48,7 +48,7 @@ export async function checkDockerFirewall(
   );
 }
 
-/** @throws AppError `conflict` if services publish ports on all addresses that this machine's Docker would keep on one */
+/** Rejects `services`, whose ports have no address, if Docker has a default bind `address`. @throws AppError `conflict` */
 export function checkBindAddress(services: readonly string[], address: string | undefined): void {
   if (address && services.length > 0)
     throw new AppError(

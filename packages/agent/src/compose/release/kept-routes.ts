@@ -18,11 +18,11 @@ interface NarrowedJobs {
   readonly hasFiles: boolean;
 }
 
-/** Throws if a route would lose its middleware, or be outranked only because a kept group lacks its priority. */
+/** Throws if a partial release would leave a route without its middleware, or outrank an unreleased one that has no priority. */
 export function checkKeptRoutes(jobs: NarrowedJobs): void {
-  const known = [jobs.previous, jobs.whole].map(undefinedMiddlewares);
+  const undefinedAnyway = [jobs.previous, jobs.whole].map(undefinedMiddlewares);
   for (const [name, group] of undefinedMiddlewares(jobs.next))
-    if (!known.some((each) => each.has(name)))
+    if (!undefinedAnyway.some((each) => each.has(name)))
       throw new AppError(
         'conflict',
         `${group}: its route would be closed, because no released service would define its middleware ${name}. Release ${group} together with the service that defines it, or run a plain "compose up"`,
@@ -36,6 +36,10 @@ export function checkKeptRoutes(jobs: NarrowedJobs): void {
     );
 }
 
+/**
+ * Returns the groups that a partial release keeps, and whose routes lack the priority (rank) that the files give them. `whole`
+ * is the job of a full release. `hasFiles` means that the project has recorded its files, and so all its priorities.
+ */
 function unrankedKeptGroups({ previous, whole, next, kept, hasFiles }: NarrowedJobs): string[] {
   const before = routedGroups(previous);
   const inFiles = routedGroups(whole);

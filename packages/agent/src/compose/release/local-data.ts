@@ -41,13 +41,14 @@ const undeclaredMount = (source: string, detail = ''): AppError =>
     `${source} may have this machine's data, and its volume the service's own. ${detail}Add "${mountModeKey}: data" to the mount to stop uploading it, or "${mountModeKey}: files" to upload it, in the long syntax`,
   );
 
-/** Whether a directory whose volume started empty holds this machine's data. @throws AppError if that is unclear */
+/** Whether a directory whose volume started empty holds a local container's data. @throws AppError if that is unclear */
 async function holdsLocalData(session: ComposeSession, { source, volume, isRun }: Mount): Promise<boolean> {
   if (isDatabaseDirectory(source) || (await isUnreadable(source))) return true;
   // No task has written to the volume, so an upload overwrites nothing.
   if (await isUnwritten(session, volume)) return false;
   const unignored = await unignoredFiles(source, session.env);
   const isIgnoredByGit = unignored !== undefined && [...unignored.keys()].every(isPlaceholder);
+  // `compose run` needs no new files, so it can skip the upload when in doubt.
   if (isIgnoredByGit || isRun) return true;
   throw undeclaredMount(source);
 }
@@ -57,7 +58,8 @@ async function checkIgnoredFiles(session: ComposeSession, { upload, source, volu
   const unignored = await unignoredFiles(source, session.env);
   if (!unignored) return;
   const listed = await listUpload({ ...upload, isRecreated: false });
-  const ignored = listed.kept ? undefined : await ignoredPart(listed.entries, upload, unignored);
+  const isUnchanged = Boolean(listed.kept);
+  const ignored = isUnchanged ? undefined : await ignoredPart(listed.entries, upload, unignored);
   if (!ignored || upload.earlier?.includes(ignored.tag) || (await isUnwritten(session, volume))) return;
   throw undeclaredMount(
     source,
@@ -66,7 +68,7 @@ async function checkIgnoredFiles(session: ComposeSession, { upload, source, volu
 }
 
 /**
- * Returns the destinations of the uploads that must stay on this machine.
+ * Returns the destinations of the uploads to skip, because a local container's data would overwrite that of a volume.
  * @throws AppError `conflict` if only a declaration can tell whether a directory holds files or data
  */
 export async function findLocalData(
@@ -77,15 +79,16 @@ export async function findLocalData(
   const [prefix] = hostVolumePrefixes(namespace, stack.job);
   const volumeOf = (label: string) => hostVolumes?.find(({ Name }) => Name === prefix + label);
   const released = tasksOf(job).flatMap(({ Artifacts }) => Artifacts ?? []);
+  // `compose run` is the only request that keeps none of the other services.
   const isRun = request.selection?.keeps === 'none';
   const local = new Set<string>();
   for (const upload of [...stack.uploads.values()].flat()) {
-    const { destination, isSeed, isOwnerOnly, holds: declaredMode, paths } = upload;
+    const { destination, isSeed: fillsVolume, isOwnerOnly: hasNoFiles, holds: declaredMode, paths } = upload;
     // A volume's label begins with "files" if it started with uploaded files, and with "path" if it started empty.
     const label = posix.basename(destination);
     const volume = volumeOf(label) ?? volumeOf(label.replace(/^files/, 'path'));
     const source = paths[0]?.source;
-    if (!isSeed || isOwnerOnly || declaredMode || !volume || !source) continue;
+    if (!fillsVolume || hasNoFiles || declaredMode || !volume || !source) continue;
 
     const earlier = released.find(({ RelativeDest }) => RelativeDest === destination)?.GetterSource;
     const mount = { upload: { ...upload, earlier }, source, volume, isRun };

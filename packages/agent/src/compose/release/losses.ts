@@ -33,8 +33,8 @@ export function removedServices(previous: Job | undefined, next: Job): ReleaseLo
 }
 
 /**
- * Returns the data that no service of the next job mounts, or that a service exchanges for another volume. That of a removed
- * service goes with the removal, unless the release adds one too, which may be the same under a new name.
+ * Returns the volumes that a release stops mounting or swaps for others, each with the flag that accepts it. `-remove-orphans`
+ * covers the data of a removed service, unless the release also adds a service, which may be the same one renamed.
  */
 export function dataLeftBehind(
   previous: Job | undefined,
@@ -79,7 +79,7 @@ export const filesToRecord = (recorded: ProjectFiles | undefined, given: Project
 /** Returns what identifies an env file. Each machine keeps it somewhere else, but the project's own `.env` is only there. */
 const envFileName = (path: string): string => (path === '../.env' ? path : path.replace(/^\.\.\//, ''));
 
-/** Returns a loss for each kind of file of which a release has another set than the last one. A Git source has other flags. */
+/** Returns a change to confirm if a release has other Compose files or env files than the last. A Git source gets no CLI hint. */
 export function otherFiles(
   recorded: ProjectFiles | undefined,
   given: ProjectFiles | undefined,
@@ -89,8 +89,9 @@ export function otherFiles(
   const envFilesOf = ({ Env }: ProjectFiles): readonly string[] => (Env?.length ? Env : ['.env']);
   // A copy of the files without Git doesn't know its directory.
   const hasDirectories = recorded.Directory !== undefined && given.Directory !== undefined;
+  const stdin = '-';
   const composeFilesOf = ({ Compose, Directory = '' }: ProjectFiles): readonly string[] =>
-    (Compose ?? []).map((path) => (hasDirectories && path !== '-' ? posix.join(Directory, path) : path));
+    (Compose ?? []).map((path) => (hasDirectories && path !== stdin ? posix.join(Directory, path) : path));
   const sets = [
     { flag: '-f', before: composeFilesOf(recorded), now: composeFilesOf(given), key: String },
     {

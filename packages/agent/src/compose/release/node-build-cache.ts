@@ -17,11 +17,12 @@ function keyStep(inputs: unknown): string {
 }
 
 /**
- * Puts a key before each `ARG` and here-document of a stage. Except in `RUN`, buildah compares only the names of
- * arguments, so `ENV X=$VERSION` would keep an old value. After an `ARG`, it ignores a here-document's text (its issue 5656).
+ * Inserts a step that hashes its inputs before each `ARG` and here-document of a stage, so that a change invalidates the cache.
+ * Except in `RUN`, buildah compares only the names of arguments, so `ENV X=$VERSION` would keep an old value. After an `ARG`,
+ * it ignores a here-document's text (its issue 5656).
  */
 export function withCacheKeys(dockerfile: string, args: Readonly<Record<string, string>>): string {
-  const namesIn = (text: string): string[] => text.match(/(?<![=\w.-])[\w.-]+/g)?.slice(1) ?? [];
+  const argNames = (text: string): string[] => text.match(/(?<![=\w.-])[\w.-]+/g)?.slice(1) ?? [];
   let globals = '';
   let isInStage = false;
   let documentEnd = 0;
@@ -35,8 +36,8 @@ export function withCacheKeys(dockerfile: string, args: Readonly<Record<string, 
       globals += `${text}\n`;
       return text;
     }
-    const inputs = namesIn(text).some((name) => namesIn(globals).includes(name)) ? globals + text : text;
-    const values = namesIn(inputs).map((name) => (Object.hasOwn(args, name) ? args[name] : null));
+    const inputs = argNames(text).some((name) => argNames(globals).includes(name)) ? globals + text : text;
+    const values = argNames(inputs).map((name) => (Object.hasOwn(args, name) ? args[name] : null));
     return keyStep([inputs, values]) + text;
   });
 }

@@ -68,6 +68,7 @@ export async function listBuildInputs(build: ComposeBuild, root: string): Promis
   const path = resolve(source, build.dockerfile ?? 'Dockerfile');
   const dockerfile = build.definition?.inlineDockerfile ?? (await readWithin(root, path));
   if (dockerfile === undefined) throw new AppError('invalid', `${build.name}: ${path} does not exist`);
+  // buildah reuses a step with a bind mount even if the mounted files have changed.
   if (hasBindMount(dockerfile)) flags.push('--no-cache');
   const rules = new DockerIgnore(
     (await readWithin(root, `${path}.dockerignore`)) ??

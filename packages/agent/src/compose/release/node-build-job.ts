@@ -48,7 +48,7 @@ export function buildJob({ id, namespace, node, inputs, emptiesCache }: BuildJob
     ID: id,
     Type: 'batch',
     Namespace: namespace.Name,
-    // Asks for the outbound rules of a tenant, whatever the token may do.
+    // Any value confines the job, so that the namespace's outbound rules apply whatever the token may do.
     ConfinedAs: 1,
     ...(allowsPool(namespace, 'all') && { NodePool: 'all' }),
     Constraints: [{ LTarget: '${node.unique.name}', Operand: '=', RTarget: node }],
@@ -64,7 +64,7 @@ const registryOutage = /pinging container registry(?!.*(no such host|x509))|toom
 /** If a layer does not fit, buildah reports only its closed pipe. */
 const fullDisk = /no space left on device|enough free space|ENOSPC|to file: io: read\/write on closed pipe/i;
 
-/** Explains why a build's allocation has ended without an image. `log` is the end of its output. */
+/** Explains why a build ended without an image. `log` is the end of its output. `blamesCache` asks for a retry without cache. */
 export function buildFailure(
   { TaskStates, ClientStatus, DesiredStatus, NodeName }: AllocListStub,
   log: string,

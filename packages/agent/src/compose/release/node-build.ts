@@ -91,13 +91,13 @@ async function purge({ client, signal }: Session, id: string): Promise<void> {
   await client.value(routes.jobs.deregister, { params: { id }, query: { purge: true }, signal });
 }
 
-/** The servers respond with 404 or 500 while a node reconnects. */
+/** Turns a build's error into an AppError. 404 counts as temporary, since servers respond with it while a node reconnects. */
 function classified(error: unknown): AppError {
   if (!(error instanceof ApiError)) return AppError.from(error);
-  const mayPass = error.status >= 500 || [404, 429].includes(error.status);
+  const isTemporary = error.status >= 500 || [404, 429].includes(error.status);
   const needs =
     error.status === 403 ? '. A build needs the capabilities submit-job, read-job and read-fs' : '';
-  const code = mayPass ? 'unavailable' : needs ? 'denied' : 'invalid';
+  const code = isTemporary ? 'unavailable' : needs ? 'denied' : 'invalid';
   return new AppError(code, `${error.message}${needs}`, { cause: error });
 }
 

@@ -59,7 +59,10 @@ export async function comparePushed(
   return { pushed, changed, conditions };
 }
 
-/** Returns the uses of the variable's items whose values a release changes. A value that was set in the cluster stays. */
+/**
+ * Returns the services' uses of the encrypted values (items) that a release changes. An edit made in the cluster survives the
+ * release, so it is no change. `spans` says where variables are interpolated into an item, and `refilled` replaces them.
+ */
 export function changedItems(
   {
     job,
@@ -68,7 +71,7 @@ export function changedItems(
   }: Pick<ReleasePlan, 'job' | 'items'> & { readonly stack: Pick<ConvertedStack, 'spans'> },
   { record, variable: live }: Pick<Inspection, 'record' | 'variable'>,
 ): ReturnType<typeof itemUses> {
-  const set = new Map(
+  const edits = new Map(
     (record?.EnvNames ?? []).flatMap(({ Name, IsEdited, Places }) => {
       const [place] = IsEdited ? (Places ?? []) : [];
       return place ? [[Name, live?.Items?.[place.Key]?.slice(place.Start, place.End)] as const] : [];
@@ -78,11 +81,10 @@ export function changedItems(
     const value = items.get(name);
     const spans = stack.spans.get(name) ?? [];
     if (value === undefined) return false;
-    const own = spans.length === 0 ? (set.get(name) ?? set.get(variable)) : undefined;
+    const wholeEdit = spans.length === 0 ? (edits.get(name) ?? edits.get(variable)) : undefined;
     const now = live?.Items?.[name];
-    return (
-      (own === undefined || own !== now) && refilled({ value, spans }, (each) => set.get(each)).value !== now
-    );
+    const keepsEdit = wholeEdit !== undefined && wholeEdit === now;
+    return !keepsEdit && refilled({ value, spans }, (each) => edits.get(each)).value !== now;
   });
 }
 

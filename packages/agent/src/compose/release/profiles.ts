@@ -23,7 +23,7 @@ function withDependencies(source: ComposeProject, names: readonly string[]): rea
 
 /**
  * Selects the services of the chosen profiles, and those without one. A Git source also selects those that keep running,
- * so that they get the new commit too. Undefined if the job has no other service.
+ * so that they get the new commit too. The others stay if the files still declare them. Undefined if the job has no others.
  */
 export function profileSelection(
   source: ComposeProject,
@@ -40,7 +40,7 @@ export function profileSelection(
   return { services: Object.keys(services), keeps: 'declared' };
 }
 
-/** Returns the services of a job that `start` and `restart` name for the chosen profiles. Without any, they name none. */
+/** Returns the services that `start` and `restart` act on if profiles are chosen, except those that run once per release. */
 export function servicesOfProfiles(source: ComposeProject, job: Job): string[] {
   if (!source.profiles?.length && !source.variables?.['COMPOSE_PROFILES']) return [];
   const { services } = resolveCompose(source).file;

@@ -184,7 +184,7 @@ async function buildAndPush(
   return { images, files: await pushChangedFiles(session, stack, localIds) };
 }
 
-/** Has the session's builder, if it has one, build the services' images, and returns their references. */
+/** Builds images with the session's remote builder, if any, and returns their references. Equal builds share one image. */
 async function buildRemotely(
   { buildRemotely: builder, client, signal }: PushSession,
   builds: ConvertedStack['builds'],
@@ -194,13 +194,13 @@ async function buildRemotely(
   if (!builder) return images;
   const built = new Map<string, string>();
   for (const [service, build] of builds) {
-    const key = JSON.stringify({ ...build, name: '' });
+    const settings = JSON.stringify({ ...build, name: '' });
     const name = pushedImageName(build.name) ?? build.name;
-    const shared = built.get(key);
+    const shared = built.get(settings);
     const id = shared
       ? (await commitImage(shared, { client, name, prefer: storedId(service) ?? name, signal })).image.ID
       : await builder(service, build, storedId(service));
-    built.set(key, id);
+    built.set(settings, id);
     images.set(service, pushedReference(name, id));
   }
   return images;

@@ -58,6 +58,6 @@ export async function awaitContainersRemoved(
 ): Promise<void> {
   await poll({ clock }, teardownPoll, async () => {
     const left = await local.jobContainers({ all: true });
-    return !left.some(({ project }) => allocIds.includes(project));
+    return !left.some(({ project: allocId }) => allocIds.includes(allocId));
   });
 }

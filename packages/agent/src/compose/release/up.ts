@@ -84,7 +84,7 @@ export async function draftRelease(session: UpSession, source: ComposeProject, r
   return { inspection, draft };
 }
 
-/** Reports how a release differs from the running one in its routes, ports and commit, and has its losses confirmed. */
+/** Reports how a release changes routes, ports and the commit, and asks to confirm what it would remove or leave behind. */
 async function reviewChange(session: UpSession, inspection: Inspection, { job, stack }: ReleasePlan) {
   const { job: previous, record, request } = inspection;
   const settings =

@@ -49,7 +49,10 @@ function originsOfPaths(
   return origins;
 }
 
-/** Adds a file with the `SeedOrigins` to the upload of a directory that fills a volume. Other uploads stay as they are. */
+/**
+ * Adds a file to the upload of a directory that fills a volume (a seed). It says which checkouts have each path, since a node
+ * deletes a file only if the uploading checkout should have it. Uploads of data, or of only an owner, stay as they are.
+ */
 export async function withOrigins(
   listed: ListedUpload,
   upload: Upload,

@@ -104,15 +104,16 @@ export async function listUpload(
   }
 }
 
-/** Returns the services whose copied directories change. A person's checkout may have had files that Git lacks. */
+/** Returns the services whose read-only directories change when a Git source takes over from a person's checkout. */
 export async function replacedCopies(
   uploads: ReadonlyMap<string, readonly Upload[]>,
 ): Promise<ReleaseLoss[]> {
   const losses: ReleaseLoss[] = [];
   for (const [service, own] of uploads) {
-    const copies = own.find(({ isSeed, earlier }) => !isSeed && earlier);
+    const copies = own.find(({ isSeed: fillsVolume, earlier: released }) => !fillsVolume && released);
     const listed = copies && (await listUpload(copies));
-    if (!listed || listed.kept || !listed.entries.some(({ kind }) => kind === 'directory')) continue;
+    const hasChanged = listed && !listed.kept;
+    if (!hasChanged || !listed.entries.some(({ kind }) => kind === 'directory')) continue;
     const text = `${service}: its read-only mounts differ from those of the last "compose up", and lose any file that Git lacks`;
     losses.push({ text, flag: '-yes' });
   }

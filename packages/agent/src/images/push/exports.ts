@@ -142,7 +142,10 @@ async function blobsOf(layout: string): Promise<string[]> {
   return names.map((name) => join(layout, blobsPath, name));
 }
 
-/** Deletes the layouts beyond the limits, and those that killed commands have left more than a day ago. */
+/**
+ * Deletes the cached build exports (OCI layouts) that exceed the age or size limit, least recently used first. An export at
+ * rest is named by a hash. One in use is renamed to start with a timestamp, and counts as abandoned after a day.
+ */
 export async function pruneExports(root: string, maxBytes = maxKeptExportBytes): Promise<void> {
   const nowMs = systemClock.nowMs();
   const kept: { readonly path: string; readonly usedMs: number; readonly bytes: number }[] = [];

@@ -20,9 +20,11 @@ export async function pushLayout(
   const buffers = async function* (pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Buffer> {
     for await (const piece of pieces) yield Buffer.from(piece);
   };
+  // A layer's size is only for progress reports.
+  const unknownSize = 0;
   const read = async function* (wanted: ReadonlySet<string>): AsyncGenerator<SourceLayer> {
     for (const digest of wanted)
-      yield { digest, sizeBytes: 0, content: buffers(await open(layoutPath({ digest }))) };
+      yield { digest, sizeBytes: unknownSize, content: buffers(await open(layoutPath({ digest }))) };
   };
   return await push({ config, layers: parseImageConfig(config).layers, read }, options);
 }

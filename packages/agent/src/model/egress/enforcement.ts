@@ -8,12 +8,16 @@ type Attachment = 'group' | 'engine' | 'host' | 'other';
 
 const groupModeOf = (group: TaskGroup): string => group.Networks?.[0]?.Mode || 'host';
 
-/** Returns how a task is connected. A confined Podman task gets the bridge instead of a user-mode network. */
+/**
+ * Returns how a task is connected: by its `group`'s network, to its `engine`'s default bridge, as a `host` process, or in an
+ * `other` way that outbound rules can't cover. A confined job's Podman task gets the bridge instead of a user-mode network.
+ */
 export function attachmentOf(group: TaskGroup, { Driver, Config }: Task, isConfined: boolean): Attachment {
   const groupMode = groupModeOf(group);
   if (groupMode !== 'host') return ['bridge', 'cluster', 'none'].includes(groupMode) ? 'group' : 'other';
   if (Driver !== 'docker' && Driver !== 'podman') return 'host';
-  if (Object.keys(Config ?? {}).some((key) => key.includes('${'))) return 'other';
+  const mayHideNetworkMode = Object.keys(Config ?? {}).some((key) => key.includes('${'));
+  if (mayHideNetworkMode) return 'other';
   const mode = String(Config?.['network_mode'] ?? '');
   if (mode === 'none' || (Driver === 'podman' && /^task:[\w.-]+$/.test(mode))) return 'group';
   const ofPodman = Driver === 'podman' ? ['podman', ...(isConfined ? ['slirp4netns', 'pasta'] : [])] : [];
@@ -41,7 +45,9 @@ export function missingEgressSupport(node: Node | undefined, group: TaskGroup): 
   const tasks = group.Tasks ?? [];
   if (groupModeOf(group) === 'none') return undefined;
   if (!nodeSupports(node, 'egressRules')) return 'a current Serai agent that runs as root, and nftables';
-  const onHost = tasks.filter((task) => attachmentOf(group, task, true) === 'host');
+  // Confinement changes only how containers are connected, so either value finds the host processes.
+  const isConfined = true;
+  const onHost = tasks.filter((task) => attachmentOf(group, task, isConfined) === 'host');
   const bare = onHost.find(({ Driver }) => node?.Attributes?.[`driver.${Driver}.no_cgroups`] === 'true');
   if (bare) return `${bare.Driver} without no_cgroups`;
   if (onHost.length > 0 && !nodeSupports(node, 'hostEgressRules'))

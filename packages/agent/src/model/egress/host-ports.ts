@@ -18,7 +18,7 @@ interface GivenPort {
   readonly ownProtocols: readonly string[];
 }
 
-/** Whether a running allocation forwards a port, which fails if another process has it. */
+/** Whether an allocation runs and forwards a host port. That proves it owns the port: forwarding fails if a process has it. */
 function isForwarded(
   alloc: Given,
   group: TaskGroup,
@@ -26,9 +26,10 @@ function isForwarded(
 ): boolean {
   if (['bridge', 'cluster'].includes(group.Networks?.[0]?.Mode ?? ''))
     return alloc.ClientStatus === 'running';
+  const isConfined = false;
   return (group.Tasks ?? []).some(
     (task) =>
-      attachmentOf(group, task, false) === 'engine' &&
+      attachmentOf(group, task, isConfined) === 'engine' &&
       [task.Config?.['ports']].flat().includes(label) &&
       runs(task.Name),
   );
@@ -56,6 +57,7 @@ export function hostPortsOf(
     const isStatic = statics.some((port) => port.Value === Value);
     const protocol = declared.find((port) => port.Label === Label)?.Protocol;
     const protocols = ['tcp', 'udp'].filter((each) => each === (protocol || each));
+    // A job can name any static port, even a host service's. It owns one only if it forwards it or listens on it.
     const isOwn =
       !isStatic || isForwarded(alloc, group, { label: Label, runs: (task) => Boolean(running(task)) });
     const listens = (each: string): boolean =>

@@ -44,7 +44,10 @@ const metadataPorts = [80, 443].map((port): PortSpan => [port, port]);
 export const obeysEgress = ({ ConfinedOnly }: NamespaceEgress, isConfined: boolean): boolean =>
   isConfined || !ConfinedOnly;
 
-/** Returns the rules of an allocation, if it has any. In cluster mode, one that need not obey still has the broadest. */
+/**
+ * Returns the outbound rules of an allocation, if any. One that is exempt from its namespace's rules still gets rules if its
+ * network mode is `cluster`: they also allow all private networks and the nodes.
+ */
 export function egressFor(
   egress: NamespaceEgress,
   { isConfined, isCluster }: EgressSubject,
@@ -74,7 +77,10 @@ function withoutPorts([first, last]: PortSpan, ports: readonly number[]): PortSp
   return starts.map((start, i): PortSpan => [start, (inside[i] ?? last + 1) - 1]).filter(([a, b]) => a <= b);
 }
 
-/** Returns the rules for an `egress` block. The last one matches every address. */
+/**
+ * Returns the rules for an `egress` block. The first match decides, so each denial is overridden only by the narrower grants
+ * before it. `reserved` means link-local and multicast addresses, and `task` those of a node's container networks.
+ */
 export function egressRules({ Allow, Internet }: NamespaceEgress, closed: ClosedPorts): EgressRule[] {
   const grants = Allow ?? [];
   const allow = (to: EgressRule['to'], { Ports }: EgressGrant): EgressRule => ({
@@ -84,11 +90,11 @@ export function egressRules({ Allow, Internet }: NamespaceEgress, closed: Closed
   });
   const deny = (place: EgressPlace): EgressRule => ({ to: { place }, isAllowed: false });
   const networks = grants.filter(({ To }) => To !== 'nodes' && To !== 'private');
-  const ofNetworks = (isSingle: boolean): EgressRule[] =>
+  const ofNetworks = ({ isSingle }: { isSingle: boolean }): EgressRule[] =>
     networks
       .filter(({ To }) => isSingleAddress(To) === isSingle)
       .map((grant) => allow({ network: grant.To }, grant));
-  const ofNodes = (hasPorts: boolean): EgressRule[] =>
+  const ofNodes = ({ hasPorts }: { hasPorts: boolean }): EgressRule[] =>
     grants
       .filter(({ To, Ports }) => To === 'nodes' && Boolean(Ports?.length) === hasPorts)
       .map((grant) => allow({ place: 'node' }, grant));
@@ -100,14 +106,14 @@ export function egressRules({ Allow, Internet }: NamespaceEgress, closed: Closed
     ...(closed.dynamic ? withoutPorts(closed.dynamic.range, closed.dynamic.except) : []),
   ];
   return [
-    ...ofNetworks(true),
+    ...ofNetworks({ isSingle: true }),
     deny('metadata'),
-    ...ofNodes(true),
+    ...ofNodes({ hasPorts: true }),
     ...(closedPorts.length > 0 ? [{ ...deny('node'), ports: closedPorts }] : []),
-    ...ofNodes(false),
+    ...ofNodes({ hasPorts: false }),
     deny('node'),
     deny('task'),
-    ...ofNetworks(false),
+    ...ofNetworks({ isSingle: false }),
     ...(ofReserved.length > 0 ? [{ ...deny('reserved'), ports: metadataPorts }, ...ofReserved] : []),
     deny('reserved'),
     ...ofPrivate('private'),
@@ -123,7 +129,7 @@ export interface EgressTarget {
   readonly place: string;
 }
 
-/** Whether rules allow a connection. */
+/** Whether the first matching rule allows a connection. Without a port, it is 0, which only rules for all ports match. */
 export function allowsEgress(
   rules: readonly EgressRule[],
   { address, port = 0, place }: EgressTarget,

@@ -87,7 +87,7 @@ export function serviceChanges(previous: Job | undefined, next: Job): Map<string
   return changes;
 }
 
-/** Says whether a release changes the settings that a job shows of a remaining service, and the content of a pushed image. */
+/** Whether a release changes a remaining service's settings other than its environment, and the content of a pushed image. */
 export function publicChanges(previous: Job, next: Job): Record<'hasNewSettings' | 'hasNewImages', boolean> {
   const before = comparableServices(previous);
   const differs = (part: (service: Service) => unknown): boolean =>
@@ -153,6 +153,7 @@ function settingsByKind({ group, task }: Service): Record<string, unknown> {
     hooks: [PostStart ?? null, PreStop ?? null, LaterPreStops ?? null],
     dependencies: DependsOn ?? null,
     'update or restart policy': [Update, RestartPolicy],
+    // Blanking a field leaves it out of the comparison.
     'other settings': [
       { ...otherOfGroup, Count: 0, StoppedCount: 0, Tasks: null, Scaling: null, Constraints: null },
       { ...otherOfTask, Artifacts: null, Templates: null, Env: null, Healthcheck: null, Constraints: null },

@@ -65,7 +65,7 @@ function wouldRunAgain(job: Job, { current, allocs }: Before, group: TaskGroup):
   return wasStopped || tasksUpdated(job, current, group.Name);
 }
 
-/** Returns the next version with the finished services stopped that it would run again, unless the request selects them. */
+/** Returns the next job version with the finished services stopped that it would otherwise rerun, except those selected. */
 export function withoutReruns(job: Job, before: Before, request: ScopeRequest): Job {
   const unwanted = (job.TaskGroups ?? []).filter(
     (group) => !isSelected(job, before, request, group) && wouldRunAgain(job, before, group),

@@ -27,9 +27,8 @@ export const minSearchedLength = 4;
 export function hasCopy(text: string, value: string): boolean {
   if (value.length < minSearchedLength || /^(true|false)$/i.test(value)) return false;
   if (!/^[a-z]{1,12}$/.test(value)) return text.includes(value);
-  return text
-    .split(/[^\w.-]+/)
-    .some((name) => name === value || (name.startsWith('-') && name.endsWith(value)));
+  const isFlagWithValue = (name: string): boolean => name.startsWith('-') && name.endsWith(value);
+  return text.split(/[^\w.-]+/).some((name) => name === value || isFlagWithValue(name));
 }
 
 /** Whether a variable item has a generated name, which may stand for another command argument in another release. */

@@ -100,7 +100,7 @@ export function isImageVolumeOf(name: string, job: Pick<Job, 'Namespace' | 'ID'>
     rest.length === 0
       ? [first ?? '']
       : pathsOf(rest).flatMap((tail) => [`${first}/${tail}`, `${first}-${tail}`]);
-  // A name has no repetitions, such as a task that is named after its group.
+  // The name is job-group-task-path-hash[replica] without repeated parts, so a missing group or task equals the part before it.
   for (let end = 0; end < words.length; end++)
     for (let split = 0; split <= end; split++) {
       const group = words.slice(0, split).join('-') || job.ID;

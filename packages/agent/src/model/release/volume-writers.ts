@@ -58,14 +58,15 @@ export function solelyWrittenVolume(group: TaskGroup): { readonly name: string }
     const own = uses.filter((use) => use.kind === kind && use.name === name);
     return own.length > 0 && own.every(({ readOnly }) => readOnly);
   };
-  // A name with variables, or in `volumes`, can have no access mode.
+  // Docker volumes that `named` lacks, as in `config.volumes`, can't have a mode. One named by allocation ID is never shared.
   const hasNoMode = ({ kind, name, readOnly }: VolumeUse): boolean =>
     kind === 'docker' && !readOnly && !/ALLOC_ID\}/.test(name) && !named.some((each) => each.name === name);
   return named.find((each) => each.mode === '' && !isOnlyRead(each)) ?? uses.find(hasNoMode);
 }
 
-/** Whether an allocation must wait for the exit of a stopping one with its name, even if that is of a purged job. */
+/** Whether `next` must wait for `old`, its stopping predecessor, to exit, since only one may write to the group's volume. */
 export function succeedsSoleWriter(next: Allocation, old: Allocation): boolean {
+  // They are matched by name, so that an allocation of a purged job counts too.
   if (next.Name !== old.Name || next.Namespace !== old.Namespace || !isServerTerminal(old)) return false;
   const { group } = writerOf(next);
   return group !== undefined && solelyWrittenVolume(group) !== undefined;
@@ -110,7 +111,7 @@ export function volumeWriterErrors(job: Job): string[] {
   return errors;
 }
 
-/** Returns why a job's groups would be updated without their canaries, although their promotion is left to a person. */
+/** Returns an error for each group with manually promoted canaries that can't start, since one instance writes to its volume. */
 export function soleWriterCanaryErrors(job: Job): string[] {
   return (job.Type === 'service' ? (job.TaskGroups ?? []) : []).flatMap((group) => {
     const volume = group.Update?.Canary && !group.Update.AutoPromote && solelyWrittenVolume(group);

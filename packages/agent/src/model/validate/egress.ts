@@ -13,12 +13,14 @@ const maxEgressGrants = 256;
 /** Maximum number of ports and port ranges in one outbound grant. More are rejected. */
 const maxPortsPerGrant = 64;
 
-/** Nodes put these values into firewall rules, so nothing but an address and a prefix may get through. */
+/** Validates a grant's destination. Nodes put it into firewall rules, so only an address and a prefix may get through. */
 function destinationError(to: string): string | undefined {
   if (to === 'private' || to === 'nodes') return undefined;
   const cidr = /^[\da-f.:/]+$/i.test(to) ? parseCidr(to, { prefixOptional: true }) : undefined;
-  if (!cidr || unmapIp(cidr.address).length !== cidr.address.length)
+  const isIpv4Mapped = cidr && unmapIp(cidr.address).length !== cidr.address.length;
+  if (!cidr || isIpv4Mapped)
     return `${quote(to)} is not an IP address, a network such as 10.0.0.0/24, "private" or "nodes". Host names are not supported`;
+  // The network's first address: all bits after the prefix are cleared.
   const first = cidr.address.map(
     (byte, i) => byte & (0xff00 >> Math.min(8, Math.max(0, cidr.prefix - 8 * i))),
   );

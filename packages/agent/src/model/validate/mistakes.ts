@@ -20,14 +20,14 @@ interface JobMistake {
 export function* jobMistakes(job: Job): SlicedWork<JobMistake[]> {
   const found: JobMistake[] = [];
   yield* mapGroupsInSlices(job.TaskGroups ?? [], (group) => {
-    const add = (where: string, texts: readonly string[], worksOnNomad = false): void => {
+    const add = (where: string, texts: readonly string[], { worksOnNomad = false } = {}): void => {
       for (const text of texts) found.push({ text: `${where}: ${text}`, worksOnNomad });
     };
     add(`group ${quote(group.Name)}`, hostnameOnHost(group));
     for (const task of group.Tasks ?? []) {
       const where = `task ${quote(task.Name)} in group ${quote(group.Name)}`;
       add(where, [...scratchVolumes(task), ...instantKill(task), ...hiddenByMounts(task)]);
-      add(where, unsupportedArtifacts(task), true);
+      add(where, unsupportedArtifacts(task), { worksOnNomad: true });
     }
   });
   return found;

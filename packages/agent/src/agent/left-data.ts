@@ -75,7 +75,8 @@ export async function deleteLeftData(places: DataPlaces): Promise<void> {
 
   const { dataDir } = places;
   for (const path of [join(dataDir, 'serai.hcl.old'), placesRecord(dataDir)]) await rm(path, { force: true });
-  if (left.every(({ isOwn, path }) => isOwn || places.staticVolumes.includes(path))) {
+  const hasDynamicVolumes = left.some(({ isOwn, path }) => !isOwn && !places.staticVolumes.includes(path));
+  if (!hasDynamicVolumes) {
     await rm(volumeRecord(dataDir), { force: true });
     await rmdir(dirname(volumeRecord(dataDir))).catch(() => {});
   }

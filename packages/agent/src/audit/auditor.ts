@@ -36,7 +36,7 @@ export interface EvidenceRecorder {
 /** An evidence recorder that discards all decisions. */
 export const noEvidence: EvidenceRecorder = { admit: () => {}, record: () => undefined };
 
-/** Records a decision that no request is waiting for, in the agent's own sinks and as evidence. */
+/** Records a call's outcome in the agent's own audit sinks and the cluster's audit log (`evidence`), without waiting. */
 export function recordDecision(
   { auditor, evidence }: { readonly auditor: Auditor; readonly evidence: EvidenceRecorder },
   decision: Decision,

@@ -90,6 +90,7 @@ function kindOfWrite(operation: string): AuditKind {
 function kindOfMethod(operation: string, { access }: Method, args: Fields): AuditKind {
   if (access.session) return 'shell';
   if (returnsSecretFor({ access }, args)) return 'secret';
+  // `rescue` marks calls that must work while the audit log fails. It covers both reads and writes, so the rate class decides.
   const writes = access.audit === 'write' || (access.audit === 'rescue' && access.rate === 'write');
   return writes ? kindOfWrite(operation) : 'read';
 }
@@ -137,7 +138,7 @@ export function operationOfCall(method: Method, args: unknown, route = ''): Audi
 
 const routeOperations = new WeakMap<Route, AuditedOperation>();
 
-/** Returns the operation of an HTTP route. */
+/** Returns the audit log's name and kind for an HTTP route. `by` is the RPC method that serves the route, if any. */
 export function operationOfRoute(route: Route): AuditedOperation {
   const known = routeOperations.get(route);
   if (known) return known;

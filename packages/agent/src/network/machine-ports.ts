@@ -67,6 +67,7 @@ function forwardedByOthers(facts: MachineFacts, published: readonly Offer[]): Of
   const isOwn = (address: string): boolean => facts.addresses.some((each) => each.address === address);
   const isOfAlloc = ({ address, port }: HostListener): boolean =>
     published.some((each) => each.port === port && ['', address].includes(each.address));
+  // An empty address means all of the machine's addresses.
   return (facts.listing ? forwardedPorts(facts.listing, facts.uplink) : [])
     .filter(({ address, isIpv6 }) => (address === '' ? !isIpv6 || hasPublicIpv6(facts) : isOwn(address)))
     .filter((each) => each.port > 0 && !isLoopbackHost(each.address) && !isOfAlloc(each))
@@ -132,6 +133,7 @@ function limitOf({ address, port, isPublished }: Offer, facts: MachineFacts): Re
   return undefined;
 }
 
+/** Returns whether the internet can reach a port through the host's firewall, and why. No `verdict` means no restriction. */
 function firewallReach(offer: Offer, verdict: PortVerdict | undefined, facts: MachineFacts): Reach {
   const { guards, listing } = facts;
   const isOpened = guards?.rules?.OpenPorts?.includes(offer.port) === true;

@@ -36,6 +36,7 @@ export const nftRemoval = (table: string): string => `add table ${table}\ndelete
 
 const kindOf = ({ type }: NftSet): string => (type.includes(':') ? 'map' : 'set');
 
+/** Returns the nft commands that update a set's elements. `keep` never deletes any, and `refill` flushes the set instead. */
 function elementChanges(name: string, before: readonly string[] | undefined, set: NftSet): string[] {
   const has = new Set(before);
   const needs = new Set(set.elements);

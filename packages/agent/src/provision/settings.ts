@@ -26,7 +26,7 @@ const places: Readonly<
   },
 };
 
-/** Returns those of the flags `-name=value` from which a running agent differs. An empty one asks for nothing. Pure. */
+/** Returns the `-name=value` flags that differ from a running agent's settings. Empty values are ignored. Pure. */
 export function differingSettings({ agent }: HostFacts, flags: readonly string[]): Settings {
   const wanted = flags.map((flag) => /^-([^=]+)=(.+)/s.exec(flag)?.slice(1) ?? []);
   const differing = wanted.filter(
@@ -38,7 +38,8 @@ export function differingSettings({ agent }: HostFacts, flags: readonly string[]
 /** Returns the differences that `applySettings` can remove. It needs the package's service and generated file. Pure. */
 export function changeableSettings(facts: HostFacts, flags: readonly string[]): Settings {
   const { agent, version } = facts;
-  if (version === '' || !agent?.configPaths.includes(`${agent.dataDir}/serai.hcl`)) return {};
+  const hasPackage = version !== '';
+  if (!hasPackage || !agent?.configPaths.includes(`${agent.dataDir}/serai.hcl`)) return {};
   const names = agent.settings['no-client'] === 'true' ? ['datacenter'] : Object.keys(places);
   return Object.fromEntries(
     Object.entries(differingSettings(facts, flags)).filter(([name]) => names.includes(name)),

@@ -247,7 +247,7 @@ function stopText(untouched: readonly Machine[]): string {
   return `The upgrade has stopped${names && ` before ${names}`}. Fix the cause and run this command again.`;
 }
 
-/** Goes back if the new agent doesn't start. Returns what came of that, or how to go back. */
+/** Rolls back a failed upgrade if the new agent doesn't start. Returns messages with the result, or how to roll back. */
 async function afterFailure(
   session: Session,
   cluster: Cluster,

@@ -12,7 +12,7 @@ export function versionProblems(from: string, to: string): string[] {
   return [`${from} to ${to} skips a release: first upgrade to ${major}.${minor + 1} with -package`];
 }
 
-/** Agents work only with those of the previous release. */
+/** Whether `to` is neither the same release as `from` nor the next one. Agents work together only one release apart. */
 export function skipsRelease(from: string, to: string): boolean {
   const [major = 0, minor = 0] = from.split('.').map(Number);
   const allowed = [`${major}.${minor}.`, `${major}.${minor + 1}.`, `${major + 1}.0.`];

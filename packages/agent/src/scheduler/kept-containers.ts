@@ -36,7 +36,7 @@ const gaveWayTo = (old: Allocation, alloc: Allocation): boolean =>
   old.NextAllocation === '' &&
   (!isServerTerminal(old) || old.AllocModifyIndex >= alloc.AllocModifyIndex);
 
-/** Returns the allocation that an instance has, or had last. `allocs` are those of its job. */
+/** Returns an instance's newest allocation among its job's `allocs`, skipping those stopped in favor of another one. */
 export function latestOfInstance(allocs: readonly Allocation[], name: string): Allocation | undefined {
   const own = allocs
     .filter(
@@ -46,7 +46,7 @@ export function latestOfInstance(allocs: readonly Allocation[], name: string): A
   return own.find((alloc) => !own.some((old) => gaveWayTo(old, alloc)));
 }
 
-/** Whether the successor of an allocation in a job version gets its containers, if it is placed on the same node. */
+/** Whether an allocation's successor on the same node reuses its containers. Only reusable ones have a `FirstAllocation`. */
 export function passesContainersOn(alloc: Allocation, job: Job): boolean {
   if (!alloc.FirstAllocation || !alloc.Job || !isSinceStart(alloc, job)) return false;
   if (isRecreated(alloc, job) && !groupRelease(job, alloc.TaskGroup)?.IsRestart) return false;
@@ -64,7 +64,8 @@ export function holdsContainers(
   },
   alloc: Allocation,
 ): boolean {
-  if (!alloc.FirstAllocation) return false;
+  const hasReusableContainers = Boolean(alloc.FirstAllocation);
+  if (!hasReusableContainers) return false;
   if (!isTerminal(alloc)) return true;
   const job = state.job(alloc.Namespace, alloc.JobID);
   const group = findTaskGroup(job, alloc.TaskGroup);

@@ -38,7 +38,7 @@ export async function storeMachineSecret(dataDir: string, secret: string, random
   const previous = await linkedFile(dataDir);
   await writeFile(path, `${secret}\n`, { flag: 'wx', mode: 0o600 });
   await replaceSymlink(machineTokenLink(dataDir), path);
-  // After a reboot, another user may have taken that name.
+  // This may fail: after a reboot, another user may own a file with the previous name.
   if (previous) await rm(previous, { force: true }).catch(() => {});
 }
 
@@ -54,7 +54,7 @@ async function linkedFile(dataDir: string): Promise<string | undefined> {
   return basename(path).startsWith(prefix) ? path : undefined;
 }
 
-/** Deletes `operator-token`. Its hash stays, by which the CLI recognizes the copy in a context. */
+/** Deletes the token file of earlier releases. Its hash stays, so that the CLI recognizes a saved copy of that token. */
 export async function retireOperatorToken(dataDir: string): Promise<void> {
   const file = operatorTokenFile(dataDir);
   await writeFileAtomic(`${file}.sha256`, secretHash(readSecret(file)));

@@ -37,7 +37,7 @@ interface Keeper {
   readonly signal: AbortSignal;
 }
 
-/** Runs until the signal aborts. `onChecked` is called whenever the token is in order, or has been refused. */
+/** Keeps a valid token for the CLI on this machine until the signal aborts. Calls `onChecked` after every attempt. */
 export async function keepMachineToken(keeper: Keeper, onChecked: () => void): Promise<void> {
   const { server, log, signal } = keeper;
   for (;;) {
@@ -60,6 +60,7 @@ const isWanted = (dataDir: string): boolean =>
     lstatSync(path, { throwIfNoEntry: false }),
   );
 
+/** Renews the local CLI's machine token if it is missing or old, then deletes the `operator-token` file that it replaces. */
 async function checkToken(keeper: Keeper): Promise<void> {
   const { server, dataDir, log } = keeper;
   const { store, clock } = server.context;
@@ -72,8 +73,8 @@ async function checkToken(keeper: Keeper): Promise<void> {
   const secret = readSecret(machineTokenLink(dataDir));
   const token = secret === '' ? undefined : aclTokenBySecretHash(state, secretHash(secret));
   // A leader of the previous release stores an ordinary token.
-  const isOwn = token !== undefined && (token.ServerID !== undefined || !isUpgraded);
-  if (!isOwn || clock.nowMs() - Date.parse(token.RotateTime ?? token.CreateTime) >= machineSecretAgeMs)
+  const isValid = token !== undefined && (token.ServerID !== undefined || !isUpgraded);
+  if (!isValid || clock.nowMs() - Date.parse(token.RotateTime ?? token.CreateTime) >= machineSecretAgeMs)
     await replaceSecret(keeper, { isLost: secret === '' });
 
   if (!hasOperatorToken) return;
@@ -81,6 +82,7 @@ async function checkToken(keeper: Keeper): Promise<void> {
   log.info('deleted operator-token: the CLI on this machine now uses its machine token');
 }
 
+/** Registers a new secret for the machine token with the leader, and saves it. `isLost`: the old secret's file is gone. */
 async function replaceSecret(keeper: Keeper, { isLost }: { readonly isLost: boolean }): Promise<void> {
   const { authorizer, options, random, store } = keeper.server.context;
   const secret = random.uuid();

@@ -22,7 +22,7 @@ function otherHosts(advertised: string): string[] {
     .map(({ address }) => address);
 }
 
-/** Runs until the signal aborts. Only for a server that listens on all addresses. */
+/** Keeps the cluster's list of this server's other addresses current. Only for a server that listens on all addresses. */
 export async function reportOwnHosts(server: Server, signal: AbortSignal): Promise<void> {
   const { options, store, clock, log, rpcAddress } = server.context;
   for (;;) {

@@ -35,7 +35,7 @@ const droppedGap = (cause: string): Pick<Gap, 'cause' | 'text'> => ({
   text: dropTexts[cause] ?? cause,
 });
 
-/** Returns the gap that is left if a segment is absent, or shorter than it is known to have been. */
+/** Returns the audit log's gap if a segment (log file) is absent or shorter than its recorded `end`, unless `dropped` here. */
 function gapBefore(end: KnownEnd, copy: Copy, byName: ReadonlyMap<string, Segment>): Gap | undefined {
   const { name, agent: server, end_ms: untilMs } = end;
   const found = byName.get(name);
@@ -65,7 +65,7 @@ function unrecordedGap({ start, startMs }: Segment): Gap | undefined {
   };
 }
 
-/** Returns all gaps that a copy's own files show. */
+/** Returns the periods that a server's copy of the audit log lacks. A gap with `server: ''` applies to all servers. */
 export function gapsOf(copy: Copy): Gap[] {
   const { segments, dropped } = copy;
   const byName = new Map(segments.map((segment) => [segment.start.name, segment]));
@@ -73,7 +73,7 @@ export function gapsOf(copy: Copy): Gap[] {
     .flatMap(({ start }) => [start.previous, ...(start.ends ?? [])])
     .flatMap((end) => end ?? [])
     .sort((a, b) => a.size - b.size);
-  // Several servers may have stated the end of one segment.
+  // A segment (log file) records where earlier ones ended. Of several records for one segment, the largest size counts.
   const furthest = new Map(ends.map((end) => [end.name, end]));
   return [
     ...(dropped ? [{ server: '', sinceMs: 0, untilMs: dropped.until_ms, ...droppedGap(dropped.cause) }] : []),

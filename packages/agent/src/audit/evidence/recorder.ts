@@ -34,7 +34,7 @@ const isWriteOfProgram = ({ kind, operation, caller }: AuditedCall): boolean =>
   kind === 'change' &&
   (caller.isTask === true || /^(kv|consul|session|txn|mesh\.sign-service)\b/.test(operation));
 
-/** Commands check a job before they submit it, and stop there. So a refused check is all that shows of a refused change. */
+/** Logs a denied job plan or validation as a denied change: the CLI stops there, and never submits the change itself. */
 function asAttempt(decision: Decision): Decision {
   const { call, outcome } = decision;
   const isCheck = call.operation === 'job.plan' || call.operation === 'job.validate';

@@ -113,6 +113,7 @@ export function reportedDecision(event: AuditEvent, relay: string): Decision {
   return {
     call: {
       entry: 'http',
+      // Never rejected, even if the audit log can't be written.
       weight: 'rescue',
       kind: auditKinds.find((kind) => kind === event.Kind) ?? 'change',
       operation: event.Operation,

@@ -30,7 +30,7 @@ export function dueToDrop(
   nowMs: number,
 ): SegmentStart['dropped'] | undefined {
   let size = sizeOf(segments);
-  // Each deletion begins a new segment, so expired ones go together.
+  // Each deletion starts a new segment (log file), so a grace period lets expired ones be deleted in batches.
   const overdueMs = nowMs - periodMs - Math.min(shortestSampleMs, periodMs / 10);
   if (size <= maxBytes && segments.every(({ endMs }) => endMs >= overdueMs)) return undefined;
 

@@ -194,7 +194,7 @@ export async function searchEvidence(
   { size, isForward, token, clock }: PageRequest & { readonly clock: Clock },
 ): Promise<{ readonly events: AuditEvent[]; readonly nextToken: string }> {
   const resumed = token === '' ? undefined : positionOf(token);
-  // A count of the period's repeats is written after it.
+  // Repeated events are counted and written later as one line, so the search reads that far past the period's end.
   const lateMs = minuteMs + (criteria.kinds?.includes('read') ? countingMs.routineReads : countingMs.events);
   const period = {
     sinceMs: criteria.sinceMs ?? 0,
@@ -209,7 +209,7 @@ export async function searchEvidence(
   const untilMs = clock.monotonicMs() + pageBudgetMs;
 
   const events: AuditEvent[] = [];
-  let done: Position | undefined;
+  let lastRead: Position | undefined;
   for (let batch = await lines.next(); batch.length > 0; batch = await lines.next()) {
     for (const { line, agent } of batch) {
       if (isForward ? line.time > end : line.time < end) return { events, nextToken: '' };
@@ -217,12 +217,12 @@ export async function searchEvidence(
       const event = mayMatch(line.text) ? readEvent(line.text, agent) : undefined;
       if (event && matches(event)) {
         // Only one more match shows that there is another page.
-        if (done && events.length >= size) return { events, nextToken: tokenOf(done) };
+        if (lastRead && events.length >= size) return { events, nextToken: tokenOf(lastRead) };
         events.push(event);
       }
-      done = line;
+      lastRead = line;
     }
-    if (done && clock.monotonicMs() >= untilMs) return { events, nextToken: tokenOf(done) };
+    if (lastRead && clock.monotonicMs() >= untilMs) return { events, nextToken: tokenOf(lastRead) };
   }
   return { events, nextToken: '' };
 }

@@ -28,7 +28,7 @@ interface KeptDependencies {
   readonly log: Logger;
 }
 
-/** Stops the kept containers that no allocation uses, and removes the outdated ones. It removes none without a response. */
+/** Runs `collectOnce` on the containers kept for reuse until the signal aborts, starting over whenever an allocation ends. */
 export async function collectKeptContainers(deps: KeptDependencies, signal: AbortSignal): Promise<void> {
   const { allocs, clock, log } = deps;
   for (let failures = 0; !signal.aborted; ) {
@@ -49,6 +49,7 @@ export async function collectKeptContainers(deps: KeptDependencies, signal: Abor
   }
 }
 
+/** Stops idle containers that are kept for reuse, and removes the outdated ones. IDs name the allocation that created them. */
 async function collectOnce(
   { node, allocs, kept, rpc }: KeptDependencies,
   signal: AbortSignal,

@@ -16,7 +16,7 @@ const initDirectory = '/docker-entrypoint-initdb.d';
 /** Matches the images' variables whose values are no secrets. Any other counts only as set: a `Basis` is not encrypted. */
 const publicVariable = /^(POSTGRES|MYSQL|MARIADB)_(USER|DB|DATABASE|\w+_HOST|HOST_AUTH_METHOD|INITDB_\w+)$/;
 
-/** Returns the running task that can dump a volume. One of an official image gets that image's recipe. */
+/** Returns the running task that can dump a volume: as its job declares, or else by the built-in recipe for its image. */
 export async function findDatabase(
   tasks: readonly VolumeTask[],
   search: Search,
@@ -35,7 +35,7 @@ export async function findDatabase(
   return mount && isUseOf(mount.use, search.volume) ? found : undefined;
 }
 
-/** Returns the lines for what a volume holds beside the contents of a dump, as `asked` sees them. */
+/** Lists the database settings and files in the volume of task `of`, by querying `asked`: that task or a restored copy. */
 export async function readSettings(of: VolumeTask, asked: AskedTask, search: Search): Promise<string[]> {
   const use = allocVolumeUses(of.runner.alloc).find(
     (each) => each.task.Name === of.task.name && isUseOf(each, search.volume),
@@ -47,7 +47,7 @@ export async function readSettings(of: VolumeTask, asked: AskedTask, search: Sea
 /** Whether a line of the settings names an object that a dump holds, and that may come and go at any time. */
 export const isDumpedObject = (line: string): boolean => /^(account|database|extension) /.test(line);
 
-/** Returns what an image's recipe has to be proven with: the settings, and the variables that set up an empty database. */
+/** Returns the settings and environment that a test restore depends on. Variables that may be secret appear by name only. */
 async function readPremises(of: VolumeTask, search: Search): Promise<string[]> {
   const settings = await readSettings(of, of, search).catch(() => []);
   const variables = Object.entries(of.task.env ?? {})
@@ -56,7 +56,7 @@ async function readPremises(of: VolumeTask, search: Search): Promise<string[]> {
   return [...settings.filter((line) => !isDumpedObject(line)), ...variables.sort()];
 }
 
-/** Describes a volume's database for the leader, which rehearses the first backup with a new `Basis`. */
+/** Describes a volume's database. `Basis` hashes what a restore depends on: when it changes, the leader tests a restore. */
 export async function describeDatabase(
   of: VolumeTask,
   search: Search & { readonly isDump: boolean },

@@ -4,16 +4,16 @@
 
 const marker = '\n-- Facts for a rehearsal: ';
 
-/** Returns the comment with the facts that were the same before and after a dump, and so must be true of it. */
+/** Returns an SQL comment with the facts, such as row counts, that were equal before and after a dump, and so hold for it. */
 export function factsComment(before: string, after: string): Buffer {
   const earlier = new Set(before.split('\n'));
   const stable = after.split('\n').filter((line) => line !== '' && earlier.has(line));
-  // The names are the users', and must not be able to end the comment.
+  // Encoded, so that a table's name can't end the comment.
   const encoded = Buffer.from(stable.join('\n'), 'latin1').toString('base64');
   return Buffer.from(encoded && `${marker}${encoded}\n`);
 }
 
-/** Returns the facts at the end of a dump, and the bytes that they take. Earlier releases wrote none. */
+/** Returns the facts, such as row counts, in the comment that may end a dump, and that comment's size in bytes. */
 export function parseFactsComment(end: string): { readonly facts: string; readonly bytes: number } {
   const comment = end.slice(Math.max(0, end.lastIndexOf(marker)));
   const encoded = comment.slice(marker.length, -1);
@@ -29,7 +29,7 @@ function countsOf(facts: string): Map<string, number> {
   return new Map(matches.map(([, name = '', count]) => [name, Number(count)]));
 }
 
-/** Returns the number of a source's facts, and describes those that its restored copy falls short of. */
+/** Compares the facts (named counts, such as a table's rows) of a database and its restored copy, and lists shortfalls. */
 export function compareFacts(
   source: string,
   restored: string,

@@ -146,7 +146,7 @@ export async function withDump<T>(
   });
 }
 
-/** Like `withDump`, but a recipe's dump ends with the facts that its database has stated before and after it. */
+/** Passes a database's dump to `store`, followed by facts, such as row counts, against which a test restore is checked. */
 export async function withDumpAndFacts<T>(
   tasks: readonly DumpTask[],
   run: CommandRun,
@@ -190,7 +190,10 @@ interface DumpLoad<Task = DumpTask> {
   readonly isSeed?: boolean;
 }
 
-/** Returns the options of a recipe's restore. That of an image stands for a restore of files, which has their passwords. */
+/**
+ * Returns the arguments of a built-in restore script. `seed`: the dump is another database's. `exact`: also restore the
+ * passwords, as a restore of files would, since the job did not ask for dumps (`isImplied`).
+ */
 function recipeOptions({ block, isImplied }: DumpTask, { isSeed }: DumpLoad): string[] {
   if (!block || !recipeCommands(block)) return [];
   if (isSeed) return ['seed'];
@@ -250,6 +253,7 @@ export async function restartWorkers(load: DumpLoad<VolumeTask>): Promise<void> 
   if (!of || !(await probeDatabase(of, load)).includes('preloads')) return;
   const { StartedAt } = of.task.state;
   of.task.restart('Restarting for the background workers of the restored database');
+  // Loading an empty dump waits until the restarted database is up.
   const tasks = (): DumpTask[] =>
     load.tasks().filter(({ task }) => task !== of.task || task.state.StartedAt !== StartedAt);
   await loadDump({ ...load, tasks, read: () => [], sizeBytes: 0 });

@@ -28,7 +28,10 @@ interface Loaded extends CommandRun {
   readonly ofEmptyCopy: readonly string[];
 }
 
-/** Returns what was checked. @throws AppError `not-restorable` if the copy lacks something */
+/**
+ * Checks a test restore against its dump and the facts, such as row counts, that end the dump. Returns what was checked.
+ * @throws AppError `not-restorable` if the copy lacks something
+ */
 export async function checkLoaded(loaded: Loaded): Promise<string[]> {
   const { original, copy, file, signal } = loaded;
   const { size } = await stat(file);
@@ -47,7 +50,7 @@ export async function checkLoaded(loaded: Loaded): Promise<string[]> {
       'the facts of the database could not be read, so nothing proves its dump',
     );
 
-  // Nobody has chosen to give up the volume's other contents.
+  // The job did not ask for dumps (`isImplied`), so a dump must not lose anything else that the volume holds.
   if (original.isImplied)
     await requireNone(
       copy,
@@ -68,7 +71,10 @@ export async function checkLoaded(loaded: Loaded): Promise<string[]> {
   ];
 }
 
-/** Returns the settings that a restore loses or adds. After a trial, the `Basis` covers all but the dumped objects. */
+/**
+ * Returns the settings that a test restore loses or adds. Apart from accounts, databases and extensions (`isDumpedObject`),
+ * they count only in the first test (`isTrial`), since later dumps must have the same settings.
+ */
 async function differingSettings(loaded: Loaded): Promise<string[]> {
   const { original, copy, isTrial, ofSource, ofEmptyCopy } = loaded;
   const restored = new Set(await readSettings(original, copy, loaded));
@@ -81,7 +87,7 @@ async function differingSettings(loaded: Loaded): Promise<string[]> {
   return [...lost, ...added.map((line) => `only restored: ${line}`)];
 }
 
-/** Throws if there are differences. They name tables and files, so only the task's output has them. */
+/** Throws if there are differences. They name tables and files, so they go to the task's output instead of the error. */
 async function requireNone({ task }: DumpTask, differences: readonly string[], what: string): Promise<void> {
   if (differences.length === 0) return;
   const lines = Buffer.from(`${differences.join('\n')}\n`, 'latin1').toString();

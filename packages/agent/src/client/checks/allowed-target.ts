@@ -36,7 +36,7 @@ interface CheckedNetworks {
   readonly driverNetwork: (task: string) => DriverNetwork | string | undefined;
 }
 
-/** Returns the rules for an allocation's checks, which may also probe its containers and the ports that lead to it. */
+/** Returns the outbound rules for health checks. `ownAddress` returns what to probe if the target is the allocation's own. */
 export function checkEgress(
   served: CheckedAlloc,
   { egress, driverNetwork }: CheckedNetworks,
@@ -62,10 +62,10 @@ export function checkEgress(
     // Where the rules are not enforced, the task's listeners are unknown, and it can connect by itself.
     const isUnenforced = whyUnenforced(served.node(), group, Boolean(alloc.Job?.ConfinedAs)) !== undefined;
     if (isUnenforced || (isOwn && given.address === address)) return address;
-    const isHeld = await egress.holdsPort(port);
-    if (isHeld) return address;
-    // On the node's other addresses, the port may be another's.
-    return isOwn || isHeld === undefined ? given.address : undefined;
+    const holdsAllListeners = await egress.holdsPort(port);
+    if (holdsAllListeners) return address;
+    // Undefined means that nothing listens. On the node's other addresses, the port may belong to another process.
+    return isOwn || holdsAllListeners === undefined ? given.address : undefined;
   };
   return { ...egress, ownAddress, namespace: alloc.Namespace };
 }

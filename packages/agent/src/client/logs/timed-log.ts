@@ -40,18 +40,18 @@ export type LogStart = Place & { readonly isCut: boolean };
 
 const isBefore = (a: Place, b: Place): boolean => (a.index - b.index || a.offset - b.offset) < 0;
 
-/** Finds the first line of a task's stream that a range selects. */
+/** Finds the first line of a task's stream that a range selects. `isCut`: the byte limit has left out selected lines. */
 export async function findLogStart(logs: AllocLogs, range: LogRange, signal: AbortSignal): Promise<LogStart> {
   const streams = logs.streams.filter(({ task }) => task === range.task);
-  const own = streams.find(({ type }) => type === range.type);
-  if (!own) return { index: 0, offset: 0, isCut: false };
-  const first = { index: own.files[0]?.index ?? 0, offset: 0 };
-  const since = range.sinceUs > 0 ? await startOfTime(logs, own, range.sinceUs) : first;
+  const stream = streams.find(({ type }) => type === range.type);
+  if (!stream) return { index: 0, offset: 0, isCut: false };
+  const first = { index: stream.files[0]?.index ?? 0, offset: 0 };
+  const since = range.sinceUs > 0 ? await startOfTime(logs, stream, range.sinceUs) : first;
   const selected =
     range.lines < Infinity
-      ? await startOfTail(logs, { own, streams, range, signal })
-      : (since ?? (await startOfTail(logs, { own, streams: [own], range, signal })));
-  const limit = await startOfBytes(logs, own, range.bytes);
+      ? await startOfTail(logs, { own: stream, streams, range, signal })
+      : (since ?? (await startOfTail(logs, { own: stream, streams: [stream], range, signal })));
+  const limit = await startOfBytes(logs, stream, range.bytes);
   return isBefore(selected, limit) ? { ...limit, isCut: true } : { ...selected, isCut: false };
 }
 
@@ -93,7 +93,7 @@ interface Tail {
   readonly signal: AbortSignal;
 }
 
-/** Takes the newest line of the streams until the range is complete, and returns how far back that got in `own`. */
+/** Returns where the stream `own` starts within the last `range.lines` lines of all `streams`, merged by time. */
 async function startOfTail(logs: AllocLogs, { own, streams, range, signal }: Tail): Promise<Place> {
   const newest = own.files.at(-1);
   let start: Place = { index: newest?.index ?? 0, offset: newest?.end ?? 0 };

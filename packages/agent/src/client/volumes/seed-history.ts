@@ -48,7 +48,7 @@ interface Seeding {
   readonly job: JobVersion;
 }
 
-/** Returns a volume's history after it gets a seed. Files that the seed lacks but that stay keep their origin. */
+/** Returns the checkout and job version that each file of a volume came from, after an upload (`seed`) is applied to it. */
 export function nextHistory(
   before: History,
   { own: seeded, seed, origins, abandoned, job }: Seeding,

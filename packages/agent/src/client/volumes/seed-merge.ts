@@ -61,6 +61,7 @@ function databaseParts(
   changed: readonly string[],
   taskChanges: readonly string[],
 ): string[] {
+  // `other` marks a file that no upload has, and whose content was not read.
   const isUnknown = (path: string): boolean =>
     versions.volume.get(path) === 'other' && ![assetFile, logFile, cacheFile].some((each) => each.test(path));
   const written = taskChanges.filter((path) => isUnknown(path) || mayBeData(path, versions));

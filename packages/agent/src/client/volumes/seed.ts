@@ -231,7 +231,7 @@ export async function seedVolume(
   return { ...outcome, isFile: top.kind !== 'directory' };
 }
 
-/** For a job version without a seed: if it is a rollback, deletes what the undone versions have added to a volume. */
+/** For a job version that uploads no files to a volume: if it is a rollback, deletes those that the undone versions added. */
 export async function unseedVolume(volume: SafeDir, start: SeedingStart): Promise<SeedOutcome> {
   await unpackSeedRecord(volume.root);
   const isUndone = undonePaths(await readRecord(volume), start.job).length > 0;
@@ -270,7 +270,10 @@ async function writeRecord(volume: SafeDir, record: SeedRecord): Promise<void> {
   await unpackSeedRecord(volume.root);
 }
 
-/** Returns the files that tasks have written, each with the content that it last had in common with a seed. */
+/**
+ * Returns the merge base of each file that tasks have changed: the content that it last shared with an upload (`seed`). `own`
+ * is what uploads have written, and `volume` is what the volume holds now.
+ */
 function agreedFiles(
   { Agreed }: SeedRecord,
   { own, seed, volume }: Readonly<Record<'own' | 'seed' | 'volume', Contents>>,
@@ -311,7 +314,7 @@ async function applyPaths(
   return deleted;
 }
 
-/** Gives a volume the owners and modes of its seed, or only the changes of the modes if a task has written to it. */
+/** Gives a volume the owners and modes of its uploaded files. Once a task has written to it, only mode changes apply. */
 async function applyAttributes(
   volume: SafeDir,
   stats: ReadonlyMap<string, SafeStat>,

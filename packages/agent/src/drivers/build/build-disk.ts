@@ -34,7 +34,7 @@ async function mount({ file, mountPoint }: BuildDisk): Promise<void> {
   ]);
 }
 
-/** Returns false if the cache is missing, damaged, nearly full or of another size. */
+/** Mounts the disk of earlier builds, and deletes their `root`. False if it is missing, damaged, nearly full or resized. */
 async function mountCache(disk: BuildDisk, bytes: number): Promise<boolean> {
   try {
     if ((await stat(disk.file)).size !== bytes) return false;

@@ -58,6 +58,7 @@ async function* readOnce(
   position: ReadPosition,
 ): AsyncGenerator<LogPiece> {
   const isResumed = position.rewind();
+  // Nodes that can select lines put a `Mark` on the first and last frame. Data before any mark comes from one that can't.
   let state: 'unknown' | 'started' | 'ended' = 'unknown';
   for await (const frame of open(isResumed ? resumeWindowBytes : undefined)) {
     if (frame.Mark === 'end') state = 'ended';

@@ -103,7 +103,10 @@ function oldestOf(sources: Iterable<SourceLines>): {
   return { source, untilUs };
 }
 
-/** Returns the function that tells when a line has waited long enough for the sources that have no line to compare. */
+/**
+ * Returns a function that gives the time at which a line may be emitted. A source with no queued line may still send an older
+ * one, so the merge waits after its last output (`heardMs`): briefly if it is caught up, and longer otherwise.
+ */
 function dueTimes(sources: Iterable<SourceLines>): (line: QueuedLine) => number {
   let dueMs = 0;
   let lineHoldMs = -Infinity;

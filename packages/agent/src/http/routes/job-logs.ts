@@ -28,12 +28,14 @@ import type { Outcome } from '../response/outcome.ts';
 const maxSources = 200;
 /** Interval in milliseconds at which followed logs look for new runs of scheduled services. */
 const runsPollMs = 5_000;
+/** The `Tail` that sets no limit on the number of lines. */
+const allLines = -1;
 
 type LogsCall = Call<typeof routes.overview.logs>;
 
 /** Handles a request for a job's merged logs, and responds with a stream of JSON lines. */
 export async function jobLogs(call: LogsCall, method: typeof FileSystem_Logs): Promise<Outcome> {
-  const { type = '', follow, scheduled, tail = -1 } = call.query;
+  const { type = '', follow, scheduled, tail = allLines } = call.query;
   const { clock } = call.services;
   if (!['', 'stdout', 'stderr'].includes(type))
     throw new AppError('invalid', 'type must be stdout or stderr');
@@ -59,7 +61,7 @@ export async function jobLogs(call: LogsCall, method: typeof FileSystem_Logs): P
     await clock.sleep(runsPollMs, signal);
     const wanted = [call.params.id, ...(await lastRuns(reading))];
     for (const id of jobs.keys()) if (!wanted.includes(id)) jobs.delete(id);
-    for (const id of wanted) if (!jobs.has(id)) await add(id, { ...range, Tail: -1 });
+    for (const id of wanted) if (!jobs.has(id)) await add(id, { ...range, Tail: allLines });
     return 0;
   };
   try {
@@ -127,7 +129,7 @@ class JobSources {
     this.#live = new Set(live.map(({ ID }) => ID));
     for (const [key, allocId] of this.#known) if (!listed.has(allocId)) this.#known.delete(key);
     // The limit of lines is for the past, so a task that starts later is read whole.
-    const range = index === 0 ? this.#reading.range : { ...this.#reading.range, Tail: -1 };
+    const range = index === 0 ? this.#reading.range : { ...this.#reading.range, Tail: allLines };
     const skipped: LogSource[] = [];
     for (const source of sourcesOf({ ...this.#reading, range }, allocs, (id) => this.#live.has(id))) {
       const { Alloc, Task, Stream } = source.of;
@@ -256,6 +258,7 @@ function sourcesOf(
     );
 }
 
+/** Streams one task log. After an interruption, it reopens the log `resumeBytes` before its end. */
 function openLog(
   reading: Reading,
   { Alloc, Task, Stream }: LogSource['of'],
@@ -269,7 +272,7 @@ function openLog(
       ...args,
       Follow,
       Offset: resumeBytes ?? call.query.bytes,
-      Timed: resumeBytes === undefined ? range : { ...range, Tail: -1 },
+      Timed: resumeBytes === undefined ? range : { ...range, Tail: allLines },
     });
   return followLog(
     { open, isLive, isSelective: range.Tail >= 0 || range.SinceMs + range.UntilMs > 0 },

@@ -56,6 +56,7 @@ function isOutranked(own: DeclaredIngressRoute, site: readonly RouteContender[])
   const covering = site.filter(
     ({ route }) => ingressPathIncludes(route.Path, own.Path) && !onlyRedirects(route, site),
   );
+  // A route claims requests if it is serving, or if it restricts access and was not stopped on purpose.
   const claiming = covering.filter(claimsRequests).map(({ route }) => route);
   const hasHigherPriority = (route: DeclaredIngressRoute): boolean =>
     isHttpOnly(route) === isHttpOnly(own) && priorityInProject(route) > priorityInProject(own);

@@ -32,11 +32,11 @@ export function priorityTags(
   { source, name, priority }: TraefikRouter<TraefikSource>,
   route: readonly string[],
 ): string[] {
-  const isSet = Boolean(Number(source.labels.get(`http.routers.${name}.priority`)));
+  const hasLabel = Boolean(Number(source.labels.get(`http.routers.${name}.priority`)));
   const [Path = '/'] = valuesOf(route, 'ingress.path=');
   return valuesOf(route, 'ingress.host=')
-    .filter((Host) => isSet || impliedRoutePriority({ Host, Path }) !== priority)
-    .map((host) => `${isSet ? priorityPrefix : ruleLengthPrefix}${host}=${priority}`);
+    .filter((Host) => hasLabel || impliedRoutePriority({ Host, Path }) !== priority)
+    .map((host) => `${hasLabel ? priorityPrefix : ruleLengthPrefix}${host}=${priority}`);
 }
 
 function rankOf(host: string, tags: readonly string[] | null): ProjectRank {
@@ -56,16 +56,18 @@ export function sharedMiddlewareTags(
     if (closingReason(chain) || chain.some(problemOf)) return [];
     if (dispensableMiddlewares.has(kind)) return [`${middlewareTagPrefix}${definition.name}.${kind}=true`];
     const tags = middlewareTags(chain);
+    // The host is a placeholder for validation. The first tag would apply the middlewares, and the others define them.
     return parseIngressTags(['ingress.host=a', ...tags]).errors.length > 0 ? [] : tags.slice(1);
   });
 }
 
 const known = new WeakMap<Job, ReadonlyMap<string, MiddlewareDefinition>>();
 
+/** Returns the middlewares that a Compose project's services define in their tags, by name. Cached per job. */
 function sharedMiddlewares(job: Job): ReadonlyMap<string, MiddlewareDefinition> {
   const before = known.get(job);
   if (before) return before;
-  // Each service has its own item for a secret. The values were compared before they got there.
+  // Each service refers to its own copy of a secret. The copies were already compared, so the first stands for all.
   const secrets = new Map<string, string>();
   const optionOf = (text: string): [string, string] => {
     const key = text.slice(0, text.indexOf('='));

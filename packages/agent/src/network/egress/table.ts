@@ -85,6 +85,7 @@ function acceptAll(
   });
 }
 
+/** Returns the nftables rules for one outbound rule. A `place` is a named set of networks. A denial returns to the caller. */
 function ruleLines({ to, ports, isAllowed }: EgressRule): string[] {
   const ofPlace = (place: string): string[] => [
     ...(place === 'node' ? ['fib daddr type local'] : []),
@@ -101,7 +102,7 @@ function ruleLines({ to, ports, isAllowed }: EgressRule): string[] {
   );
 }
 
-/** Adds the sets of the places, and the chain for what every task reaches. */
+/** Adds an address set for each named destination (place), and the chain that accepts what every task may reach. */
 function addCommon(
   parts: Parts,
   { places, resolvers, localPorts, clusterRange, ingresses }: TableInput,
@@ -174,7 +175,10 @@ function addListeners({ sets, chains }: Parts, namespace: string, cgroups: reado
   return name;
 }
 
-/** Adds an allocation's chains. */
+/**
+ * Adds an allocation's nftables chains. `from_` applies its rules, and marks a denied connection to this node for a second
+ * check: `to_` (listeners) and `via_` (published ports) accept it if it leads to the same namespace (`neighbors`).
+ */
 function addSender(parts: Parts, sender: RuledSender, neighbors: readonly Sender[]): void {
   const id = digest(sender.allocId);
   const mark = markOf(sender);
@@ -187,11 +191,11 @@ function addSender(parts: Parts, sender: RuledSender, neighbors: readonly Sender
     );
   });
   parts.chains.set(`deny_${id}`, { rules: [...count, 'drop'] });
-  const judge = `jump ${addRules(parts, sender, neighbors)}`;
+  const applyRules = `jump ${addRules(parts, sender, neighbors)}`;
   const deny = `goto deny_${id}`;
   const cgroups = cgroupsOf(neighbors);
-  const ask = `ct state new ${transport} fib daddr type local ct mark set ${mark} accept`;
-  parts.chains.set(`from_${id}`, { rules: [`ct mark ${mark} ct mark set 0`, judge, ask, deny] });
+  const defer = `ct state new ${transport} fib daddr type local ct mark set ${mark} accept`;
+  parts.chains.set(`from_${id}`, { rules: [`ct mark ${mark} ct mark set 0`, applyRules, defer, deny] });
   const listeners = cgroups.length > 0 ? [`jump ${addListeners(parts, sender.namespace, cgroups)}`] : [];
   parts.chains.set(`to_${id}`, { rules: [...listeners, deny] });
   const backends = sourcesOf(neighbors).flatMap(({ addresses }) =>
@@ -201,7 +205,7 @@ function addSender(parts: Parts, sender: RuledSender, neighbors: readonly Sender
   parts.chains.set(`via_${id}`, { rules: [...published, deny] });
 }
 
-/** Adds the chains that hand each packet to its allocation's chain. */
+/** Adds the chains that send each new connection to its allocation's chain, by MAC address, IP address or cgroup. */
 function addSources({ sets, chains }: Parts, { ruled, senders, matchesCgroups }: TableInput): void {
   const map = (name: string, type: string, keysOf: (source: EgressSource) => readonly string[]): NftSet => {
     const pairs = ruled.flatMap(({ allocId, sources }) =>
@@ -218,7 +222,7 @@ function addSources({ sets, chains }: Parts, { ruled, senders, matchesCgroups }:
   chains.set(...nftChain('arriving', 'filter hook prerouting priority -150', [...notFirst, ...arriving]));
   if (!matchesCgroups) return;
   const cgroups = map('cgroups', 'cgroupsv2', ({ cgroup }) => (cgroup ? [`"${cgroup}"`] : []));
-  // A task that no longer has to obey is among the former ones.
+  // A task whose rules were lifted stays in `former_cgroups`, which drops packets, so it must be accepted first.
   const exempt = new Set(cgroupsOf(senders)).difference(new Set(cgroupsOf(ruled)));
   const elements = [...cgroups.elements, ...Array.from(exempt, (cgroup) => `${cgroup} : accept`)];
   sets.set('cgroups', { ...cgroups, elements, onChange: 'refill' });
@@ -228,7 +232,7 @@ function addSources({ sets, chains }: Parts, { ruled, senders, matchesCgroups }:
   chains.set(...nftChain('leaving', 'filter hook output priority -150', leaving));
 }
 
-/** Returns a node's table for outbound rules. */
+/** Returns a node's nftables table for outbound rules. `senders` are all allocations, and `ruled` are those with rules. */
 export function planEgressTable(input: TableInput): NftTable {
   const parts: Parts = { sets: new Map(), chains: new Map() };
   addCommon(parts, input);

@@ -87,7 +87,8 @@ const fullName = ({ table, name }: HostChain): string => `${table} ${name}`.trim
 
 /** Returns the program that manages a chain on the input hook, or undefined if it is not the operator's. */
 export function firewallKindOf(chain: HostChain, hasIptables: boolean): HostFirewall['kind'] | undefined {
-  if (chain.table === '') return chain.rules.some(({ jump }) => /^ufw6?-/.test(jump)) ? 'ufw' : 'iptables';
+  const isIptables = chain.table === '';
+  if (isIptables) return chain.rules.some(({ jump }) => /^ufw6?-/.test(jump)) ? 'ufw' : 'iptables';
   if (chain.table.endsWith(' firewalld')) return 'firewalld';
   return isOperatorChain(chain, hasIptables) ? 'nftables' : undefined;
 }

@@ -223,7 +223,7 @@ function guardTable(owner: string, { family, interfaces, guard }: TaskAccess): T
   ];
 }
 
-/** A source that the host's firewall denies still gets through if it is one of the cluster's nodes. */
+/** Repeats the host firewall's rules for a published port. A denied source still passes if it is one of the cluster's nodes. */
 function filterRules(port: FilteredPort, nodesChain: string): string[] {
   return port.rules.map(({ network, interfaceName, isAccepted }) =>
     [

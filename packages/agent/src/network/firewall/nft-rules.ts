@@ -84,7 +84,7 @@ function guardChains({ family, interfaces, guard }: TaskAccess): NftChain[] {
   ];
 }
 
-/** A source that the host's firewall denies still gets through if it is one of the cluster's nodes. */
+/** Repeats the host firewall's rules for a published port. A denied source still passes if it is one of the cluster's nodes. */
 function filterRules(port: FilteredPort, family: IpFamily): string[] {
   return port.rules.map(({ network, interfaceName, isAccepted }) =>
     [

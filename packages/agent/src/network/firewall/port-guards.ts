@@ -34,7 +34,7 @@ export const closesPorts = ({ nodes, rules, opensPorts }: GuardFacts): boolean =
 export const isClosable = (port: number, facts: GuardFacts): boolean =>
   closesPorts(facts) && !facts.rules?.OpenPorts?.includes(port);
 
-/** Returns the published ports that the host's firewall restricts. An allow list takes its place. */
+/** Returns the published ports that the host's firewall restricts, or none if an allow list (`allowFrom`) overrides it. */
 export function filteredPorts(facts: GuardFacts, listing: FirewallListing, family: IpFamily): FilteredPort[] {
   const ports = facts.published.filter(
     ({ hostAddress, hostPort }) => isOfFamily(hostAddress, family) && isClosable(hostPort, facts),
@@ -53,7 +53,7 @@ export function filteredPorts(facts: GuardFacts, listing: FirewallListing, famil
 export const closedDynamicPorts = (facts: GuardFacts): number[] =>
   facts.dynamic.filter((port) => isClosable(port, facts));
 
-/** Returns the guards of one address family. Without the nodes' addresses there are none, or they would lock the ingress out. */
+/** Returns the task ports to restrict, and who may connect. Backends stay open until the nodes are known, for the ingress. */
 export function portGuards(
   facts: GuardFacts,
   listing: FirewallListing | undefined,

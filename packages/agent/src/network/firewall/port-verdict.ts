@@ -75,7 +75,10 @@ export function portVerdicts(
   };
 }
 
-/** A connection must pass every firewall. One list of rules can express that only if all others just ban some sources. */
+/**
+ * Merges the verdicts of several firewalls, all of which a connection must pass. That is exact only if all but one just ban
+ * some sources and end by accepting the rest. Otherwise the port counts as closed, but uncertain.
+ */
 function combined(verdicts: readonly PortVerdict[]): PortVerdict | undefined {
   const isBanList = ({ rules }: PortVerdict): boolean =>
     rules.every((rule) => rule.isAccepted === matchesAll(rule));
@@ -116,10 +119,11 @@ function rulesFor({ rules }: HostChain, { port: { port, protocol }, depth }: Wal
   );
 }
 
+/** Yields a chain's decisions for a port, following jumps. Unparsed rules that may accept it go to `walk.unknown`. */
 function* chainRules(chain: HostChain, walk: Walk): Generator<SourceRule> {
   const rules = rulesFor(chain, walk);
   for (const [index, rule] of rules.entries()) {
-    // After a return for special packets, as in ufw's check of the destination, the chain handles only the others.
+    // A return ends the chain. If it is conditional (`special`), as in ufw's destination check, later rules may accept.
     if (rule.verdict === 'return' && rule.scope !== 'networks' && !rule.networks) {
       const rest = rule.scope === 'special' ? rules.slice(index + 1) : [];
       walk.unknown.push(...rest.filter((each) => mayAccept(each, chain, { ...walk, isForPort: true })));

@@ -114,7 +114,7 @@ function replicaWait(state: LocationState, { job, group, name }: VolumeUser): st
   return state.allocsIncludingPurged(job.Namespace, job.ID).some(servesData) ? undefined : refusal;
 }
 
-/** Returns the check for a volume that was moved or restored. `records` are those of all volumes with its name. */
+/** Returns a check for why a node can't use a moved or restored volume. It is `held` while that operation is under way. */
 function relocatedVolumeCheck(
   state: LocationState,
   user: VolumeUser,

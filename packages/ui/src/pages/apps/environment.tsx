@@ -211,6 +211,7 @@ function OtherNames({
   readonly values: OtherValues;
   readonly onChange: (values: OtherValues) => void;
 }): JSX.Element {
+  // Only a release can change a `fixed` name. A name that was just added has the value undefined until one is typed.
   const options = (app.EnvNames ?? [])
     .filter(({ Name, State }) => Name !== edited && State !== 'fixed' && !Object.hasOwn(values, Name))
     .map(({ Name }) => ({ value: Name, text: Name }));

@@ -72,7 +72,7 @@ const formOf = ({ Path, Namespace, ModifyIndex, Items }: VariableResponse): Vari
 const describe = ({ pairs }: VariableForm): string =>
   pairs.flatMap(([key, value]) => (key === '' ? [] : [`${key} = ${value}`])).join('\n');
 
-/** Follows a variable in the list, which has no values, and says why the token may not read, write or delete it. */
+/** Watches a variable's modify index without reading its values. Each `no…` result is why that action is denied, if it is. */
 function useVariable({ path, namespace }: VariableId) {
   const object = `variable ${JSON.stringify(path)} of namespace ${JSON.stringify(namespace)}`;
   const actions = ['list', 'variable.get', 'variable.put', 'variable.delete'].map(

@@ -24,6 +24,8 @@ import { type LogsState, useLogs } from './use-logs.ts';
 
 /** Milliseconds without typing after which the nodes are asked for matches. */
 const typingMs = 400;
+/** Number of bytes that are loaded from the end of each log, unless the query parameter `back` is set. */
+const defaultBackBytes = '65536';
 
 interface ViewerProps {
   readonly request: Omit<LogRequest, 'back'>;
@@ -43,7 +45,7 @@ export function LogViewer({
   searched = { job: request.job, alloc: '' },
 }: ViewerProps): JSX.Element {
   const { query } = useLocation();
-  const back = query.get('back') ?? '65536';
+  const back = query.get('back') ?? defaultBackBytes;
   const logs = useLogs({ ...request, back: back === 'all' ? allLogBytes : Number(back) || 65_536 });
   const { buffer, feed } = logs;
   const sources = feed?.sources ?? [];
@@ -118,7 +120,7 @@ function StreamTools({
         label={strings.range}
         value={back}
         options={backs}
-        onChange={(value) => setQuery({ back: value === '65536' ? '' : value })}
+        onChange={(value) => setQuery({ back: value === defaultBackBytes ? '' : value })}
       />
       <Checkbox label={strings.wrap} checked={wrap} onChange={setWrap} />
       <Checkbox label={strings.timestamps} checked={times} onChange={setTimes} />

@@ -199,6 +199,7 @@ function EditRecord<T extends Stored>({
   );
 }
 
+/** One field of an object's form. It validates changed text by calling `set`, which throws if the text is invalid. */
 function RecordInput<T>({
   field: { label, hint, lines, options, isFixed, get, set },
   base,

@@ -12,6 +12,7 @@ export interface EgressHookDependencies {
   readonly outbound?: EgressFeed | undefined;
 }
 
+/** Returns the addresses by which outbound rules recognize an allocation's packets, if it has a network of its own. */
 function groupSource(
   networks: AllocNetworks | undefined,
   id: string,

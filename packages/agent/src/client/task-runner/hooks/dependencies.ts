@@ -49,7 +49,7 @@ export function jobDependenciesHook(deps: JobDependencyHookDependencies): TaskHo
   };
 }
 
-/** Whether an allocation is known to have something to wait for, so that it must not start without the servers. */
+/** Whether a group must not start until the servers confirm its dependencies: other jobs, or groups that may load a dump. */
 function mustAsk(job: Job, group: string): boolean {
   if (job.DependsOn?.length) return true;
   if (!findTaskGroup(job, group)?.DependsOn?.length) return false;

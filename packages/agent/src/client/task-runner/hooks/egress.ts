@@ -26,6 +26,7 @@ function macOf({ alloc, task }: TaskContext): string {
   return `06${hash.slice(0, 10).replace(/../g, ':$&')}`;
 }
 
+/** Returns what identifies a running task's packets: its cgroup on the host's network, or else its container's addresses. */
 async function runningSource(attachment: string, run: TaskRun): Promise<Source | undefined> {
   if (attachment === 'host') {
     const cgroup = await cgroupOf(run);
@@ -35,7 +36,10 @@ async function runningSource(attachment: string, run: TaskRun): Promise<Source |
   return typeof network === 'object' ? (network.link ?? { addresses: [network.address] }) : undefined;
 }
 
-/** Creates the task hook for outbound rules. A task that has some starts only once the kernel has them. */
+/**
+ * Creates the task hook that applies outbound rules before a task starts. They recognize its packets by a `Source`: a cgroup on
+ * the `host` network, or a MAC or IP address on the container `engine`'s network.
+ */
 export function egressSourceHook({
   outbound,
   clock,
@@ -56,11 +60,11 @@ export function egressSourceHook({
   return {
     name,
     async prestart(context) {
-      const { alloc, job, first, signal } = context;
-      if (first || job.ConfinedAs)
-        await outbound.untilKnown(alloc.Namespace, first ? alloc.CreateIndex : 0, signal);
+      const { alloc, job, first: isFirstStart, signal } = context;
+      if (isFirstStart || job.ConfinedAs)
+        await outbound.untilKnown(alloc.Namespace, isFirstStart ? alloc.CreateIndex : 0, signal);
       const attachment = ownAttachment(context);
-      // Its rules need its cgroup.
+      // Its cgroup is known only in `beforeProcess`.
       if (attachment === 'host') return {};
       const mac = attachment === 'engine' && egress.isRuled(alloc.ID) && macOf(context);
       await enforce(context, mac ? { mac } : undefined);
@@ -77,10 +81,10 @@ export function egressSourceHook({
       if (!['engine', 'host'].includes(attachment) || known?.cgroup) return;
       const source = await retry({ clock, signal }, untilKnown, () => runningSource(attachment, run));
       if (signal.aborted || !source) return;
-      // Another container may get its addresses next. A cgroup's rules stay for as long as it can have processes.
-      const left = source.mac === macOf(context) ? { mac: source.mac } : undefined;
+      // On exit, drop the IP addresses, which another container may get. A cgroup stays while it can have processes.
+      const kept = source.mac === macOf(context) ? { mac: source.mac } : undefined;
       if (!source.cgroup)
-        signal.addEventListener('abort', () => void register(context, left).catch(() => {}), { once: true });
+        signal.addEventListener('abort', () => void register(context, kept).catch(() => {}), { once: true });
       await register(context, source).catch(() => {});
     },
     stop: (context) => register(context).catch(() => {}),

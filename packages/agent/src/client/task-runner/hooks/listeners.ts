@@ -11,7 +11,7 @@ import { cgroupOf } from './guest-source.ts';
 /** A task usually listens soon after its start. */
 const pauses = { minMs: 200, maxMs: 10_000, factor: 1.2 };
 
-/** Creates the task hook that reports a task's listeners. */
+/** Creates the hook that reports a task's listening static host ports, so that outbound rules let its namespace reach them. */
 export function listenersHook({
   outbound,
   clock,

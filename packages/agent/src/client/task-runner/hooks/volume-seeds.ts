@@ -46,7 +46,7 @@ type Outcome = SeedOutcome & { readonly isFile: boolean };
 const conflictText = ({ isFile, conflicts, doubt }: Outcome, target: string): string =>
   `your changes to ${isFile ? target : `${named(conflicts)} in ${target}`} ${doubt ? doubts[doubt] : 'conflict with what the service has written'}`;
 
-/** Returns the error that fails the release of a Compose service, with the ways out. */
+/** Returns the error for uploaded files that conflict with a volume's, with fixes. `doubt` says why overwriting is unsafe. */
 function conflictError({ job, task }: TaskContext, outcome: Outcome, target: string): AppError {
   const { isFile, doubt } = outcome;
   const ways = [

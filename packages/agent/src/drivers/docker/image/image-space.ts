@@ -7,7 +7,7 @@ import type { EngineClient } from '../engine/engine-client.ts';
 
 const mib = (bytes: number): string => `${Math.ceil(bytes / 2 ** 20)} MiB`;
 
-/** @throws AppError if `bytes` don't fit into the daemon's data directory. One that the agent can't see passes. */
+/** Throws if `bytes` don't fit on the Docker daemon's disk with a reserve. Passes if the agent can't see that disk. */
 export async function requireImageSpace(engine: EngineClient, bytes: number, what: string): Promise<void> {
   if (bytes === 0) return;
   const root = await dataRootOf(engine);

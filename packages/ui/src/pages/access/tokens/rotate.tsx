@@ -18,7 +18,7 @@ interface RotateProps {
 /** Dialog that gives a token a new secret. The old one ends only after the servers' warnings were accepted. */
 export function RotateToken({ accessor, name, onRotated, onClose }: RotateProps): JSX.Element {
   const [overlap, setOverlap] = useState('0s');
-  // Undefined until the servers have refused the rotation.
+  // Undefined hides the checkbox, which appears once the servers have rejected the rotation with 409.
   const [force, setForce] = useState<boolean>();
   const [begun, setBegun] = useState<{
     readonly SecretID: string;

@@ -239,11 +239,14 @@ async function setFirstValues({ api, session, job }: Edited, body: EnvChange): P
     [404],
     api.client.value(routes.project.env, { params: { id: job.ID }, body }),
   );
-  // No Git source waits for this project, so this throws the usual error for a missing one.
-  if (!stored) await requireComposeJob(session, job.ID);
+  if (!stored) {
+    // No Git source waits for this project, so it gets the usual error for a missing one.
+    await requireComposeJob(session, job.ID);
+    throw new Error(`project ${job.ID} has just been created, and nothing was stored: run the command again`);
+  }
   for (const name of Object.keys(body.Items)) session.step(`Stored ${name} for the first release from Git`);
   for (const name of body.Unset) session.step(`Deleted ${name}`);
-  return stored ? 0 : 1;
+  return 0;
 }
 
 const rowOf = ({ EnvNames }: Project, name: string) => EnvNames?.find(({ Name }) => Name === name);

@@ -60,4 +60,6 @@ export interface Acl {
   /** The hot path: no allocation, no explanation. */
   allows(action: Action): boolean;
   explain(action: Action): Decision;
+  /** Returns the only namespaces in which it can have one of these capabilities, or undefined if that may be any. */
+  namespacesWith?(capabilities: readonly NamespaceCapability[]): string[] | undefined;
 }

@@ -22,6 +22,12 @@ class CompiledAcl implements Acl {
   explain(action: Action): Decision {
     return explainAction(action, this.#ruleSet);
   }
+
+  namespacesWith(capabilities: readonly string[]): string[] | undefined {
+    const { entries } = this.#ruleSet.namespaces;
+    const granting = entries.filter(({ grants }) => capabilities.some((each) => grants.has(each)));
+    return granting.every(({ exact }) => exact) ? granting.map(({ name }) => name.text) : undefined;
+  }
 }
 
 /** Compiles policies, in any order, into an Acl. With no policies, everything is denied. */

@@ -12,8 +12,9 @@ import {
   make,
 } from '@serai/api';
 import fc from 'fast-check';
-import { denyAll } from '#acl';
+import { type Acl, denyAll } from '#acl';
 import { must } from '#base';
+import { StateReader } from '#state';
 import { aclCluster, mockJob, mockTask, mockTaskGroup } from '#testing';
 import { whoMay } from './explain/who.ts';
 
@@ -221,4 +222,32 @@ test('roles and policies with only indirect access are marked, and a list that i
   const within = (limit: number) =>
     whoMay(context, cluster.state, { action: 'read on variable nomad/jobs', namespace: 'prod', limit });
   assert.deepEqual([within(1).Tasks?.length, within(1).More, within(2).More], [1, true, false]);
+});
+
+test('the work of acl who grows with the number of teams, not with its square', async (t) => {
+  const { cluster, root, value, policy, person, who } = await scene(t);
+  const decisions = t.mock.method(Object.getPrototypeOf(denyAll) as Acl, 'allows');
+  const lists = t.mock.method(StateReader.prototype, 'list');
+  const addTeams = async (from: number, to: number): Promise<void> => {
+    for (let at = from; at < to; at++) {
+      const Name = `team${at}`;
+      await value(root, `PUT /v1/namespace/${Name}`, { Name });
+      await person(Name, may(Name, 'submit-job'));
+      await policy(`job${at}`, onVariable(Name, 'db'), { Namespace: Name, JobID: 'web' });
+      await cluster.register(jobOf(Name, 'web'), { AuthToken: root });
+    }
+  };
+  const work = async () => {
+    for (const { mock } of [decisions, lists]) mock.resetCalls();
+    assert.deepEqual(waysOf(await who('team1', 'db')), { team1: 'task submit-job team1' });
+    const scans = lists.mock.calls.filter(({ arguments: [table] }) => table === 'aclPolicies').length;
+    return { decisions: decisions.mock.callCount(), scans };
+  };
+
+  await addTeams(0, 4);
+  const few = await work();
+  await addTeams(4, 16);
+  const many = await work();
+  assert.ok(many.decisions <= 4 * few.decisions, `${few.decisions} decisions, then ${many.decisions}`);
+  assert.equal(many.scans, few.scans);
 });

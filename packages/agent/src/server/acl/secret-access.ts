@@ -2,12 +2,13 @@
 // Works out who can read a variable, directly or through tasks. `acl who` and off-boarding both use it. It counts what
 // a permission can reach, whether or not a task holds the variable at the moment.
 
+import type { JobACL } from '@serai/api';
 import type { Acl, Action } from '#acl';
 import { type StateReader, type TaskAccess, taskAccessOf } from '#state';
 import { AclCache } from '../authz/acl-cache.ts';
 import { nodeControllingAccess } from './raw-exec.ts';
 
-type Reader = Pick<Acl, 'allows'>;
+type Reader = Pick<Acl, 'allows' | 'namespacesWith'>;
 
 /** A variable, which need not exist. As in an `Action`, `*` stands for any namespace or any path. */
 interface Variable {
@@ -37,14 +38,19 @@ const isJobPath = (path: string): boolean => path === '*' || `${path}/`.startsWi
 /** Answers who can read which variable in one snapshot of the state. */
 export class SecretAccess {
   readonly #state: StateReader;
-  readonly #nodeControl: readonly TaskAccess[];
+  /** The permissions that give control of a node, by namespace. */
+  readonly #nodeControl: ReadonlyMap<string, readonly TaskAccess[]>;
+  /** What the policies are attached to, by namespace. */
+  readonly #attachments: ReadonlyMap<string, readonly JobACL[]>;
   readonly #acls = new AclCache();
   readonly #taskAccess = new WeakMap<Reader, readonly TaskAccess[]>();
   readonly #reach = new Map<string, Reach>();
 
   constructor(state: StateReader) {
     this.#state = state;
-    this.#nodeControl = nodeControllingAccess(state);
+    this.#nodeControl = Map.groupBy(nodeControllingAccess(state), ({ namespace }) => namespace);
+    const attachments = state.list('aclPolicies').flatMap(({ JobACL }) => (JobACL ? [JobACL] : []));
+    this.#attachments = Map.groupBy(attachments, ({ Namespace }) => Namespace);
   }
 
   /** Yields each way in which an ACL can read a variable, the direct one first. */
@@ -67,7 +73,9 @@ export class SecretAccess {
 
   /** Returns a permission with which an ACL controls a node. */
   nodeControlOf(acl: Reader): TaskAccess | undefined {
-    return this.#nodeControl.find((action) => acl.allows(action));
+    return this.#taskAccessOf(acl).find(({ namespace, capability }) =>
+      this.#nodeControl.get(namespace)?.some((each) => each.capability === capability),
+    );
   }
 
   /** Returns the namespaces whose tasks' credentials are open to these ACLs, or to the tasks of the namespaces `from`. */
@@ -106,10 +114,8 @@ export class SecretAccess {
 
   /** Returns the ACL of a task for each attached policy. Its job need not exist, since a submitter chooses the names. */
   #attachedIdentities(namespace: string): Acl[] {
-    return [...this.#state.list('aclPolicies')].flatMap(({ JobACL }) => {
-      if (JobACL?.Namespace !== namespace) return [];
-      const claims = { namespace, jobId: JobACL.JobID, group: JobACL.Group, task: JobACL.Task };
-      return [this.#acls.ofWorkload(this.#state, claims)];
-    });
+    return (this.#attachments.get(namespace) ?? []).map(({ JobID: jobId, Group: group, Task: task }) =>
+      this.#acls.ofWorkload(this.#state, { namespace, jobId, group, task }),
+    );
   }
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Compiles policy names into ACLs. Each policy version is parsed once, and each combination is compiled once.
 
-import type { ACLPolicy, JobACL } from '@serai/api';
+import type { ACLPolicy } from '@serai/api';
 import {
   type Acl,
   compileAcl,
@@ -11,8 +11,8 @@ import {
   type WorkloadClaims,
   workloadAcl,
 } from '#acl';
-import { boundedCache } from '#base';
-import type { StateReader } from '#state';
+import { boundedCache, compareText } from '#base';
+import { attachedPolicies, type StateReader } from '#state';
 
 /** Maximum number of cached compiled ACLs. The least recently used is evicted first. */
 const maxCompiledAcls = 1_000;
@@ -41,7 +41,7 @@ export class AclCache {
   /** Returns a task's ACL: access to its own variables, plus the policies attached to its job. */
   ofWorkload(state: StateReader, claims: Required<WorkloadClaims>): Acl {
     return this.#cached(state, JSON.stringify(claims), () => {
-      const attached = [...state.list('aclPolicies')].filter(({ JobACL }) => JobACL && fits(JobACL, claims));
+      const attached = attachedPolicies(state, claims).sort((a, b) => compareText(a.Name, b.Name));
       const policies = this.#read(attached);
       if (!policies) return denyAll;
       const acl = workloadAcl(claims, policies);
@@ -80,17 +80,6 @@ export class AclCache {
     }
     return policies;
   }
-}
-
-/** Whether every field that the policy sets matches the task exactly. */
-function fits(of: JobACL, claims: Required<WorkloadClaims>): boolean {
-  const parts = [
-    [of.Namespace, claims.namespace],
-    [of.JobID, claims.jobId],
-    [of.Group, claims.group],
-    [of.Task, claims.task],
-  ] as const;
-  return of.Namespace !== '' && parts.every(([wanted, own]) => wanted === '' || wanted === own);
 }
 
 /** Returns undefined for a policy that another version stored and this one can't parse. */

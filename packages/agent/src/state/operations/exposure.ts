@@ -122,12 +122,14 @@ const revealing: readonly NamespaceCapability[] = [
 export type TaskAccess = Extract<Action, { readonly on: 'namespace' }>;
 
 /** Returns each capability with which an ACL gets at the credentials of tasks, in each namespace. */
-export const taskAccessOf = (state: StateReader, acl: Pick<Acl, 'allows'>): TaskAccess[] =>
-  [...state.list('namespaces')]
-    .flatMap(({ Name: namespace }) =>
+export function taskAccessOf(state: StateReader, acl: Pick<Acl, 'allows' | 'namespacesWith'>): TaskAccess[] {
+  const named = acl.namespacesWith?.(revealing)?.filter((name) => state.get('namespaces', name));
+  return (named?.sort() ?? Array.from(state.list('namespaces'), ({ Name }) => Name))
+    .flatMap((namespace) =>
       revealing.map((capability): TaskAccess => ({ on: 'namespace', namespace, capability })),
     )
     .filter((action) => acl.allows(action));
+}
 
 const compiled = new WeakMap<ACLPolicy, Acl>();
 

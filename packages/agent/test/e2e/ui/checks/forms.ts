@@ -266,6 +266,24 @@ export const formChecks: readonly UiCheck[] = [
     },
   },
   {
+    name: 'forms: a long list of tokens shows the newest, and the others on request',
+    beside: true,
+    nightly: true,
+    run: async (stage) => {
+      await using opened = await open(stage, 'access-control/tokens');
+      const { page } = opened;
+      const [token] = await read<object[]>(stage, 'acl/tokens');
+      const json = Array.from({ length: 130 }, (_, at) => ({ ...token, AccessorID: `token-${at}` }));
+      await page.route('**/v1/acl/tokens*', (route) => route.fulfill({ json }));
+      await page.reload();
+      await page.getByRole('button', { name: 'Show 30 more' }).waitFor();
+      assert.equal(await page.locator('tbody tr').count(), 100);
+      await press(page, 'Show 30 more');
+      await page.locator('tbody tr').nth(129).waitFor();
+      await page.unrouteAll();
+    },
+  },
+  {
     name: 'forms: deleting a volume says what the CLI says',
     beside: true,
     nightly: true,

@@ -20,6 +20,7 @@ import {
   parseTimestamp,
   Table,
   Time,
+  useClipped,
 } from '../../../design/index.ts';
 import { useLive } from '../../../live/index.ts';
 import { ConfirmDeletion, shortId } from '../../../objects/index.ts';
@@ -28,6 +29,9 @@ import { type Invitation, InvitationDialog, Invite } from './invite.tsx';
 import { NewToken } from './new-token.tsx';
 import { RotateToken } from './rotate.tsx';
 import { SecretDialog } from './secret-dialog.tsx';
+
+/** Number of tokens, the newest, that the list shows at first. */
+const shownTokens = 100;
 
 /** Lists ACL tokens with their permissions and expiration. */
 export function Tokens(): JSX.Element {
@@ -89,77 +93,84 @@ function List(props: {
   readonly onRotate: (token: ACLTokenListStub) => void;
 }): JSX.Element {
   const { user } = useFrame();
+  const newestFirst = props.tokens.toSorted((a, b) => (a.CreateTime < b.CreateTime ? 1 : -1));
+  const { shown, more } = useClipped(newestFirst, shownTokens);
   return (
-    <Table
-      label={strings.views.tokens}
-      rows={props.tokens.toSorted((a, b) => (a.CreateTime < b.CreateTime ? 1 : -1))}
-      keyOf={({ AccessorID }) => AccessorID}
-      columns={[
-        {
-          key: 'name',
-          title: strings.columns.name,
-          cell: (token) => (
-            <>
-              <b>{nameOf(token)}</b> {token.AccessorID === user.id && <span class="tag">{strings.own}</span>}
-              <small class="if-narrow">
-                <Accessor token={token} />
-              </small>
-            </>
-          ),
-        },
-        {
-          key: 'accessor',
-          title: strings.columns.accessor,
-          cell: (token) => <Accessor token={token} />,
-          wide: true,
-        },
-        {
-          key: 'rights',
-          title: strings.columns.permissions,
-          cell: (token) => <TokenPermissions token={token} />,
-        },
-        {
-          key: 'created',
-          title: strings.columns.created,
-          cell: ({ CreateTime }) => <Time at={parseTimestamp(CreateTime)} />,
-          wide: true,
-          end: true,
-        },
-        {
-          key: 'ends',
-          title: strings.columns.expires,
-          cell: ({ ExpirationTime }) => <Time at={parseTimestamp(ExpirationTime ?? undefined)} />,
-          end: true,
-        },
-        {
-          key: 'delete',
-          title: '',
-          end: true,
-          cell: (token) => (
-            <span class="row-buttons">
-              <Button
-                small
-                kind="quiet"
-                icon="restart"
-                label={`${rotationStrings.action} ${labelOf(token)}`}
-                disabledReason={token.AccessorID === user.id ? rotationStrings.own : undefined}
-                onClick={() => props.onRotate(token)}
-              />
-              {token.AccessorID !== user.id && (
+    <>
+      <Table
+        label={strings.views.tokens}
+        rows={shown}
+        list={String(more === null)}
+        keyOf={({ AccessorID }) => AccessorID}
+        columns={[
+          {
+            key: 'name',
+            title: strings.columns.name,
+            cell: (token) => (
+              <>
+                <b>{nameOf(token)}</b>{' '}
+                {token.AccessorID === user.id && <span class="tag">{strings.own}</span>}
+                <small class="if-narrow">
+                  <Accessor token={token} />
+                </small>
+              </>
+            ),
+          },
+          {
+            key: 'accessor',
+            title: strings.columns.accessor,
+            cell: (token) => <Accessor token={token} />,
+            wide: true,
+          },
+          {
+            key: 'rights',
+            title: strings.columns.permissions,
+            cell: (token) => <TokenPermissions token={token} />,
+          },
+          {
+            key: 'created',
+            title: strings.columns.created,
+            cell: ({ CreateTime }) => <Time at={parseTimestamp(CreateTime)} />,
+            wide: true,
+            end: true,
+          },
+          {
+            key: 'ends',
+            title: strings.columns.expires,
+            cell: ({ ExpirationTime }) => <Time at={parseTimestamp(ExpirationTime ?? undefined)} />,
+            end: true,
+          },
+          {
+            key: 'delete',
+            title: '',
+            end: true,
+            cell: (token) => (
+              <span class="row-buttons">
                 <Button
                   small
                   kind="quiet"
-                  icon="close"
-                  label={`${strings.delete} ${labelOf(token)}`}
-                  onClick={() => props.onDelete(token)}
+                  icon="restart"
+                  label={`${rotationStrings.action} ${labelOf(token)}`}
+                  disabledReason={token.AccessorID === user.id ? rotationStrings.own : undefined}
+                  onClick={() => props.onRotate(token)}
                 />
-              )}
-            </span>
-          ),
-        },
-      ]}
-      empty={<EmptyState title={strings.noTokens} />}
-    />
+                {token.AccessorID !== user.id && (
+                  <Button
+                    small
+                    kind="quiet"
+                    icon="close"
+                    label={`${strings.delete} ${labelOf(token)}`}
+                    onClick={() => props.onDelete(token)}
+                  />
+                )}
+              </span>
+            ),
+          },
+        ]}
+        empty={<EmptyState title={strings.noTokens} />}
+      />
+      {more}
+    </>
   );
 }
 

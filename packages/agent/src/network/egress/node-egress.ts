@@ -72,6 +72,8 @@ export class NodeEgress {
   readonly #denials = new Denials();
   readonly #mutex = new KeyedMutex();
   #view = make(EgressView, {});
+  /** The rules under a view, which the allocations of one namespace and kind share. */
+  readonly #rules = new WeakMap<EgressView, Map<string, RuledSender['rules']>>();
   #next: Promise<void> | undefined;
   /** The allocations that the table has rules for. */
   #ruled: readonly RuledSender[] = [];
@@ -348,11 +350,16 @@ export class NodeEgress {
     if (!egress) return undefined;
     // Without the namespace's own ports, the whole range would be closed.
     const closesRange = sender.isCluster && this.knows(sender.namespace);
-    const rules = egressRules(egress, {
-      server: this.#view.ServerPorts ?? [],
-      isCluster: sender.isCluster,
-      ...(closesRange && { dynamic: { range: this.#dynamicPorts, except: StaticPorts ?? [] } }),
-    });
+    const known = this.#rules.get(this.#view) ?? new Map<string, RuledSender['rules']>();
+    const kind = [sender.isCluster, sender.isConfined, sender.namespace].join();
+    const rules =
+      known.get(kind) ??
+      egressRules(egress, {
+        server: this.#view.ServerPorts ?? [],
+        isCluster: sender.isCluster,
+        ...(closesRange && { dynamic: { range: this.#dynamicPorts, except: StaticPorts ?? [] } }),
+      });
+    this.#rules.set(this.#view, known.set(kind, rules));
     return { ...sender, rules, ownPorts: OwnPorts };
   }
 }

@@ -16,15 +16,18 @@ const senderOf = (namespace: string, address: string) => ({
   ownPorts: [],
 });
 const red = senderOf('red', '10.200.0.2');
-const { sets, chains } = planEgressTable({
-  ruled: [red],
-  senders: [red, senderOf('blue', '10.200.0.3')],
+const node = {
   places: placesOf([], []),
   ingresses: [],
   matchesCgroups: false,
   resolvers: [],
   localPorts: [],
   clusterRange: '',
+};
+const { sets, chains } = planEgressTable({
+  ...node,
+  ruled: [red],
+  senders: [red, senderOf('blue', '10.200.0.3')],
 });
 
 test("a published port is open on each of the node's addresses if it leads to the same namespace", () => {
@@ -41,4 +44,26 @@ test("a published port is open on each of the node's addresses if it leads to th
 test('the kernel frees the place of a denial soon after the agent has read it', () => {
   const [, set] = [...sets].find(([name]) => name.startsWith('denied_')) ?? [];
   assert.match(set?.options ?? '', /timeout 30s/);
+});
+
+test("a namespace's rules and addresses are read once, not for each of its allocations", () => {
+  const readsOf = (count: number): number => {
+    let reads = 0;
+    const watched = <T extends object>(value: T): T =>
+      new Proxy(value, {
+        get: (...args) => {
+          reads += 1;
+          return Reflect.get(...args);
+        },
+      });
+    const rules = Array.from({ length: count }, (_, at) =>
+      watched({ to: { network: `10.1.${at}.0/24` }, isAllowed: true }),
+    );
+    const senders = Array.from({ length: count }, (_, at) =>
+      watched({ ...senderOf('red', `10.200.0.${at}`), allocId: `alloc-${at}`, rules }),
+    );
+    planEgressTable({ ...node, ruled: senders, senders });
+    return reads;
+  };
+  assert.ok(readsOf(50) <= 10 * readsOf(5));
 });

@@ -174,8 +174,32 @@ function addListeners({ sets, chains }: Parts, namespace: string, cgroups: reado
   return name;
 }
 
+/** Adds the chains of a namespace's allocations. What they share is worked out once. */
+function addNamespace(
+  parts: Parts,
+  namespace: string,
+  { ruled, neighbors }: { readonly ruled: readonly RuledSender[]; readonly neighbors: readonly Sender[] },
+): void {
+  const cgroups = cgroupsOf(neighbors);
+  const listeners = cgroups.length > 0 ? [`jump ${addListeners(parts, namespace, cgroups)}`] : [];
+  const backends = sourcesOf(neighbors).flatMap(({ addresses }) =>
+    (addresses ?? []).map((each) => [each] as const),
+  );
+  const published = acceptAll(parts, `backends_${digest(namespace)}`, backends, { hasPorts: false });
+  const judges = new Map<RuledSender['rules'], string>();
+  for (const sender of ruled) {
+    const judge = judges.get(sender.rules) ?? `jump ${addRules(parts, sender, neighbors)}`;
+    judges.set(sender.rules, judge);
+    addSender(parts, sender, { judge, listeners, published });
+  }
+}
+
 /** Adds an allocation's chains. */
-function addSender(parts: Parts, sender: RuledSender, neighbors: readonly Sender[]): void {
+function addSender(
+  parts: Parts,
+  sender: Sender,
+  { judge, listeners, published }: { judge: string; listeners: string[]; published: string[] },
+): void {
   const id = digest(sender.allocId);
   const mark = markOf(sender);
   const count = families.flatMap(({ ip, type }) => {
@@ -187,17 +211,10 @@ function addSender(parts: Parts, sender: RuledSender, neighbors: readonly Sender
     );
   });
   parts.chains.set(`deny_${id}`, { rules: [...count, 'drop'] });
-  const judge = `jump ${addRules(parts, sender, neighbors)}`;
   const deny = `goto deny_${id}`;
-  const cgroups = cgroupsOf(neighbors);
   const ask = `ct state new ${transport} fib daddr type local ct mark set ${mark} accept`;
   parts.chains.set(`from_${id}`, { rules: [`ct mark ${mark} ct mark set 0`, judge, ask, deny] });
-  const listeners = cgroups.length > 0 ? [`jump ${addListeners(parts, sender.namespace, cgroups)}`] : [];
   parts.chains.set(`to_${id}`, { rules: [...listeners, deny] });
-  const backends = sourcesOf(neighbors).flatMap(({ addresses }) =>
-    (addresses ?? []).map((each) => [each] as const),
-  );
-  const published = acceptAll(parts, `backends_${digest(sender.namespace)}`, backends, { hasPorts: false });
   parts.chains.set(`via_${id}`, { rules: [...published, deny] });
 }
 
@@ -233,7 +250,8 @@ export function planEgressTable(input: TableInput): NftTable {
   const parts: Parts = { sets: new Map(), chains: new Map() };
   addCommon(parts, input);
   const byNamespace = Map.groupBy(input.senders, ({ namespace }) => namespace);
-  for (const sender of input.ruled) addSender(parts, sender, byNamespace.get(sender.namespace) ?? []);
+  for (const [namespace, ruled] of Map.groupBy(input.ruled, ({ namespace }) => namespace))
+    addNamespace(parts, namespace, { ruled, neighbors: byNamespace.get(namespace) ?? [] });
   addSources(parts, input);
   for (const chain of ['to', 'via']) {
     const elements = input.ruled.map(

@@ -2,7 +2,7 @@
 
 import { auditOutcomeOf, type PostureFinding, type PostureReport, routes } from '@serai/api';
 import { parsePolicy, permissionsOfAuditLine, type UsedPermission } from '#acl';
-import { AppError, counted, dayMs, systemRandom } from '#base';
+import { AppError, counted, dayMs, Semaphore, systemRandom } from '#base';
 import { scoreOf, unusedPermissionFindings, usageDays, vaultRoleCheck } from '#posture';
 import { apiFlags } from '../../api-flags.ts';
 import { type Command, type CommandContext, defineCommand } from '../../command.ts';
@@ -48,10 +48,12 @@ function toSarif({ Findings }: PostureReport): object {
 
 /** Maximum number of ACL policies examined for a usage report, with one request each. Further ones are skipped. */
 const maxPolicies = 500;
+/** Number of those requests that run at a time. */
+const policiesAtOnce = 8;
 
 /**
  * Returns security report findings for the ACL permissions that the audit log shows as unused. `skipped` is the reason if
- * the check could not run.
+ * the check could not run, or not for all policies.
  */
 async function usageFindings(
   context: CommandContext,
@@ -64,13 +66,18 @@ async function usageFindings(
   });
   if (typeof rights === 'string') return { findings: [], skipped: rights };
   const tokens = (await client.value(routes.aclTokens.list, {})) ?? [];
-  const names = ((await client.value(routes.aclPolicies.list, {})) ?? []).slice(0, maxPolicies);
-  const policies = [];
-  for (const { Name } of names) {
-    const { Rules } = await client.value(routes.aclPolicies.get, { params: { name: Name } });
-    policies.push(parsePolicy(Rules, { name: Name }));
-  }
-  return { findings: unusedPermissionFindings(rights, { tokens, policies }) };
+  const held = new Set(tokens.flatMap(({ Policies }) => Policies ?? []));
+  const names = ((await client.value(routes.aclPolicies.list, {})) ?? []).filter(({ Name }) => held.has(Name));
+  const turns = new Semaphore(policiesAtOnce);
+  const policies = await Promise.all(
+    names.slice(0, maxPolicies).map(async ({ Name: name }) => {
+      const read = () => client.value(routes.aclPolicies.get, { params: { name } });
+      return parsePolicy((await turns.run(context.signal, read)).Rules, { name });
+    }),
+  );
+  const findings = unusedPermissionFindings(rights, { tokens, policies });
+  if (names.length <= maxPolicies) return { findings };
+  return { findings, skipped: `it examined only the first ${maxPolicies} of ${names.length} policies` };
 }
 
 /** Returns the permissions that each token has used, by accessor ID, or why the audit log can't say. */

@@ -67,7 +67,9 @@ async function usageFindings(
   if (typeof rights === 'string') return { findings: [], skipped: rights };
   const tokens = (await client.value(routes.aclTokens.list, {})) ?? [];
   const held = new Set(tokens.flatMap(({ Policies }) => Policies ?? []));
-  const names = ((await client.value(routes.aclPolicies.list, {})) ?? []).filter(({ Name }) => held.has(Name));
+  const names = ((await client.value(routes.aclPolicies.list, {})) ?? []).filter(({ Name }) =>
+    held.has(Name),
+  );
   const turns = new Semaphore(policiesAtOnce);
   const policies = await Promise.all(
     names.slice(0, maxPolicies).map(async ({ Name: name }) => {

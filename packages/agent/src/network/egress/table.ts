@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 // Plans a node's nftables table for outbound rules. Pure.
 //
-// It judges the first packet of each connection, before address translation:
+// It jumps the first packet of each connection, before address translation:
 //
 //   from_<allocation>   jumps to its rules, which accept or return; what returns is counted and dropped
 //   rules_<hash>        DNS, the catalog, the ingress and the namespace's own ports, then the rules of `egressRules`
@@ -175,11 +175,35 @@ function addListeners({ sets, chains }: Parts, namespace: string, cgroups: reado
   return name;
 }
 
+/** Adds the chains of a namespace's allocations. What they share is worked out once. */
+function addNamespace(
+  parts: Parts,
+  namespace: string,
+  { ruled, neighbors }: { readonly ruled: readonly RuledSender[]; readonly neighbors: readonly Sender[] },
+): void {
+  const cgroups = cgroupsOf(neighbors);
+  const listeners = cgroups.length > 0 ? [`jump ${addListeners(parts, namespace, cgroups)}`] : [];
+  const backends = sourcesOf(neighbors).flatMap(({ addresses }) =>
+    (addresses ?? []).map((each) => [each] as const),
+  );
+  const published = acceptAll(parts, `backends_${digest(namespace)}`, backends, { hasPorts: false });
+  const jumps = new Map<RuledSender['rules'], string>();
+  for (const sender of ruled) {
+    const applyRules = jumps.get(sender.rules) ?? `jump ${addRules(parts, sender, neighbors)}`;
+    jumps.set(sender.rules, applyRules);
+    addSender(parts, sender, { applyRules, listeners, published });
+  }
+}
+
 /**
  * Adds an allocation's nftables chains. `from_` applies its rules, and marks a denied connection to this node for a second
- * check: `to_` (listeners) and `via_` (published ports) accept it if it leads to the same namespace (`neighbors`).
+ * check: `to_` (listeners) and `via_` (published ports) accept it if it leads to the same namespace.
  */
-function addSender(parts: Parts, sender: RuledSender, neighbors: readonly Sender[]): void {
+function addSender(
+  parts: Parts,
+  sender: Sender,
+  { applyRules, listeners, published }: { applyRules: string; listeners: string[]; published: string[] },
+): void {
   const id = digest(sender.allocId);
   const mark = markOf(sender);
   const count = families.flatMap(({ ip, type }) => {
@@ -191,17 +215,10 @@ function addSender(parts: Parts, sender: RuledSender, neighbors: readonly Sender
     );
   });
   parts.chains.set(`deny_${id}`, { rules: [...count, 'drop'] });
-  const applyRules = `jump ${addRules(parts, sender, neighbors)}`;
   const deny = `goto deny_${id}`;
-  const cgroups = cgroupsOf(neighbors);
   const defer = `ct state new ${transport} fib daddr type local ct mark set ${mark} accept`;
   parts.chains.set(`from_${id}`, { rules: [`ct mark ${mark} ct mark set 0`, applyRules, defer, deny] });
-  const listeners = cgroups.length > 0 ? [`jump ${addListeners(parts, sender.namespace, cgroups)}`] : [];
   parts.chains.set(`to_${id}`, { rules: [...listeners, deny] });
-  const backends = sourcesOf(neighbors).flatMap(({ addresses }) =>
-    (addresses ?? []).map((each) => [each] as const),
-  );
-  const published = acceptAll(parts, `backends_${digest(sender.namespace)}`, backends, { hasPorts: false });
   parts.chains.set(`via_${id}`, { rules: [...published, deny] });
 }
 
@@ -237,7 +254,8 @@ export function planEgressTable(input: TableInput): NftTable {
   const parts: Parts = { sets: new Map(), chains: new Map() };
   addCommon(parts, input);
   const byNamespace = Map.groupBy(input.senders, ({ namespace }) => namespace);
-  for (const sender of input.ruled) addSender(parts, sender, byNamespace.get(sender.namespace) ?? []);
+  for (const [namespace, ruled] of Map.groupBy(input.ruled, ({ namespace }) => namespace))
+    addNamespace(parts, namespace, { ruled, neighbors: byNamespace.get(namespace) ?? [] });
   addSources(parts, input);
   for (const chain of ['to', 'via']) {
     const elements = input.ruled.map(

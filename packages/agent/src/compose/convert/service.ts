@@ -260,7 +260,9 @@ function processOptions(service: YamlMapping, context: ServiceContext): HclNode[
 
 /** Returns the lower of the limits that `cpus` and `cpu_quota` set, as a CFS period and quota in microseconds. */
 function cpuLimitOf(service: YamlMapping, cpus: number): HclNode[] {
-  const [minUs, maxPeriodUs, maxQuotaUs] = [1_000, 1_000_000, 1e9];
+  const minUs = 1_000;
+  const maxPeriodUs = 1_000_000;
+  const maxQuotaUs = 1e9;
   const periodUs = cpuSetting(service, 'cpu_period', minUs, maxPeriodUs);
   const quotaUs = cpuSetting(service, 'cpu_quota', minUs, maxQuotaUs);
   const quotas = [cpus * (periodUs ?? cpuPeriodUs), quotaUs ?? 0].filter((us) => us > 0);

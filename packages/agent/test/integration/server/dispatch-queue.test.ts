@@ -153,7 +153,8 @@ test('dispatches that take turns at a volume are queued', async (t) => {
   const AccessMode = 'single-node-single-writer';
   const Volumes = { data: make(VolumeRequest, { Name: 'data', Type: 'host', Source: 'data', AccessMode }) };
   const job = batchJob('convert', 100);
-  await dispatch(cluster, { ...job, TaskGroups: job.TaskGroups.map((group) => ({ ...group, Volumes })) }, 3);
+  const TaskGroups = (job.TaskGroups ?? []).map((group) => ({ ...group, Volumes }));
+  await dispatch(cluster, { ...job, TaskGroups }, 3);
   assert.deepEqual(
     (await jobIssues(cluster)).map(({ Severity, What }) => [Severity, What]),
     [['low', '2 dispatched jobs of convert are queued']],

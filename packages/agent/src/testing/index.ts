@@ -5,6 +5,7 @@ export * from './acl-cluster.ts';
 export * from './advance-until.ts';
 export * from './breakable-engine.ts';
 export * from './client-harness.ts';
+export * from './count-calls.ts';
 export * from './fake-agent-info.ts';
 export * from './fake-driver.ts';
 export * from './fake-host.ts';

@@ -89,12 +89,15 @@ function markedVariables(section: YamlMapping, { files, marks }: Tracing): Map<s
 /** A name in an env file is that file's own if it has another value elsewhere, and is not from .env. */
 function separateNamesakes(keys: readonly string[], tracing: Tracing): void {
   const uses = [...tracing.spans.keys()].flatMap((key) => [...spanTexts(filledItem(key, tracing))]);
-  const byName = Map.groupBy(uses, ([name]) => name);
+  const texts = new Map<string, Set<string>>();
+  for (const [name, text] of uses) texts.set(name, (texts.get(name) ?? new Set()).add(text));
   for (const key of keys) {
     const { value, spans } = filledItem(key, tracing);
     const shared = spans.filter(({ Name, Start, End }) => {
       const text = value.slice(Start, End);
-      return tracing.files.variable(Name) === text || byName.get(Name)?.every(([, each]) => each === text);
+      return (
+        tracing.files.variable(Name) === text || (texts.get(Name)?.size === 1 && texts.get(Name)?.has(text))
+      );
     });
     tracing.spans.set(key, shared);
   }

@@ -2,7 +2,7 @@
 // Completes the variables and env files on this machine with those that the cluster stores for a project. Pure.
 
 import { AppError, getOwn } from '#base';
-import { envFileName, isEnvFileName, standInFor, unreadableValueError } from '#model';
+import { envFileName, isEnvFileName, standInFor, standInSuffix, unreadableValueError } from '#model';
 import type { ComposeProjectFiles } from './file-access.ts';
 
 /** What the cluster stores of a project's variables and env files. */
@@ -52,7 +52,8 @@ export class UsedValues {
     if (name === 'COMPOSE_PROJECT_NAME' || this.given.has(name)) return own;
 
     // The servers don't know where in a line of .env a stand-in is.
-    const unreadable = this.#cluster.unreadable.find((each) => own.includes(standInFor(each)));
+    const unreadable =
+      own.includes(standInSuffix) && this.#cluster.unreadable.find((each) => own.includes(standInFor(each)));
     if (unreadable) throw new AppError('denied', unreadableValueError(unreadable));
     this.given.set(name, own);
     for (const part of this.#references?.get(name) ?? []) this.use(part);
@@ -64,7 +65,8 @@ export class UsedValues {
     const names = new Set([name]);
     for (const each of names) for (const part of this.#references?.get(each) ?? []) names.add(part);
     names.delete(name);
-    return Object.fromEntries([...this.ofCluster, ...this.given].filter(([each]) => names.has(each)));
+    const parts = [...names].map((each) => [each, this.given.get(each) ?? this.ofCluster.get(each)]);
+    return Object.fromEntries(parts.filter(([, value]) => value !== undefined));
   }
 
   #fromCluster(name: string): string | undefined {

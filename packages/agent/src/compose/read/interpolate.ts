@@ -32,7 +32,7 @@ export const variablePlaces = (envPaths: readonly string[] = []): string =>
 export function interpolate(text: string, scope: Interpolation, depth = 0): string {
   if (!text.includes('$')) return text;
   if (depth > maxDepth)
-    throw new AppError('invalid', `variables nested deeper than ${maxDepth} levels: ${text}`);
+    throw new AppError('invalid', `variables nested deeper than ${maxDepth} levels: ${text.slice(0, 100)}`);
 
   const marked = (name: string, text: string, isIndirect = false): string =>
     scope.mark?.({ name, text, isIndirect }) ?? text;

@@ -2,11 +2,12 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Composer, Parser, Scalar } from 'yaml';
+import { Composer, Lexer, Parser, Scalar } from 'yaml';
+import { countCalls } from '#testing';
 import { convertCompose } from '../convert/convert.ts';
 import { composeNameIn } from './document.ts';
 import { parseEnvFile } from './env-file.ts';
-import { maxComposeBytes, readEnvText } from './project.ts';
+import { maxComposeBytes, projectFiles, readEnvText } from './project.ts';
 import { parseUnsharedYaml } from './yaml-file.ts';
 import { maxComposeDepth, maxComposeEntries } from './yaml-parser.ts';
 
@@ -37,6 +38,42 @@ test('a Compose file that is nested too deeply is rejected at that depth', (t) =
     assert.throws(() => parse(text), /compose.yaml:\d+:\d+: .* nested deeper than 100 levels/);
     assert.ok(next.mock.callCount() < 3 * maxComposeDepth);
   }
+});
+
+test('the rest of a long file is not read once its brackets are too deep', (t) => {
+  const { lex } = Lexer.prototype;
+  let lexemes = 0;
+  t.mock.method(Lexer.prototype, 'lex', function* (this: Lexer, source: string) {
+    for (const lexeme of lex.call(this, source)) {
+      lexemes += 1;
+      yield lexeme;
+    }
+  });
+  assert.throws(() => parse(`a: ${'[{'.repeat(maxComposeEntries)}`), /:1:\d+: .* deeper than 100 levels/);
+  assert.ok(lexemes < 3 * maxComposeDepth);
+});
+
+test('ten times the variables take ten times the calls to convert', async () => {
+  const callsFor = (count: number): Promise<number> => {
+    const names = Array.from({ length: count }, (_, at) => `K${at}`);
+    const variables = Object.fromEntries(names.map((name) => [name, 'v']));
+    const envFile = `BASE=b\n${lines(count, (at) => `F${at}=\${BASE}${at}`)}`;
+    const environment = lines(count, (at) => `      K${at}: \${K${at}}`);
+    return countCalls(() =>
+      convertCompose({
+        text: `services:\n  web:\n    image: web\n    env_file: a.env\n    environment:\n${environment}`,
+        variables,
+        cluster: { values: {}, unreadable: names, fixed: [] },
+        files: {
+          ...projectFiles('/', variables),
+          envFile: (path, _, scope) => parseEnvFile(envFile, path, {}, scope),
+        },
+      }),
+    );
+  };
+  const few = await callsFor(50);
+  const many = await callsFor(500);
+  assert.ok(many <= 10 * few, `${few} and ${many} calls`);
 });
 
 test('ten times the keys and aliases are looked at ten times as often', () => {

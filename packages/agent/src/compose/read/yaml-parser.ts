@@ -8,6 +8,9 @@ export const maxComposeEntries = 50_000;
 /** Maximum depth of mappings and lists in a Compose file. Deeper files are rejected. */
 export const maxComposeDepth = 100;
 
+const tooLong = `it has more than ${maxComposeEntries} keys and list items: split it into several files`;
+const tooDeep = `mappings and lists are nested deeper than ${maxComposeDepth} levels`;
+
 /** The lexemes that begin or separate entries, and those that the lexer adds to the source's own. */
 const entryIndicators = [':', '-', '?', ','];
 const syntheticLexemes: readonly string[] = [CST.DOCUMENT, CST.FLOW_END, CST.SCALAR];
@@ -20,12 +23,11 @@ export function parseBoundedYaml(
   source: string,
   errorAt: (place: string, message: string) => Error,
 ): Document {
-  const excess = offsetOfExcess(source);
-  if (excess !== undefined)
-    throw errorAt(
-      `${source.slice(0, excess).split('\n').length}:${excess - source.lastIndexOf('\n', excess - 1)}`,
-      `it has more than ${maxComposeEntries} keys and list items: split it into several files`,
-    );
+  const excess = findExcess(source);
+  if (excess) {
+    const before = source.slice(0, excess.offset);
+    throw errorAt(`${before.split('\n').length}:${before.length - before.lastIndexOf('\n')}`, excess.problem);
+  }
   const lines = new LineCounter();
   const fail: Fail = (offset, message) => {
     const { line, col } = lines.linePos(offset);
@@ -46,17 +48,21 @@ export function parseBoundedYaml(
   return document;
 }
 
-/** Returns the offset at which YAML has too many keys and list items, if it does. It takes a third of the time of parsing. */
-function offsetOfExcess(source: string): number | undefined {
+/** Returns where YAML has too many keys, list items or open brackets. It takes a third of the time of parsing. */
+function findExcess(source: string): { readonly offset: number; readonly problem: string } | undefined {
   let entries = 0;
   let offset = 0;
+  let brackets = 0;
   let lastIndicator = '';
   for (const lexeme of source.length > maxComposeEntries ? new Lexer().lex(source) : []) {
     if (!syntheticLexemes.includes(lexeme)) offset += lexeme.length;
+    if (lexeme === '[' || lexeme === '{') brackets += 1;
+    else if (lexeme === ']' || lexeme === '}') brackets -= 1;
+    if (brackets > maxComposeDepth) return { offset, problem: tooDeep };
     if (!entryIndicators.includes(lexeme)) continue;
     // A comma after a key only ends its entry.
     if (lexeme !== ',' || lastIndicator !== ':') entries += 1;
-    if (entries > maxComposeEntries) return offset;
+    if (entries > maxComposeEntries) return { offset, problem: tooLong };
     lastIndicator = lexeme;
   }
   return undefined;
@@ -69,7 +75,7 @@ function* boundedTokens(source: string, lines: LineCounter, fail: Fail): Generat
     yield* parser.next(lexeme);
     const { stack } = parser;
     if (stack.length > maxComposeDepth && stack.filter(CST.isCollection).length > maxComposeDepth)
-      fail(parser.offset, `mappings and lists are nested deeper than ${maxComposeDepth} levels`);
+      fail(parser.offset, tooDeep);
   }
   yield* parser.end();
 }

@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import assert from 'node:assert/strict';
+import { createHook } from 'node:async_hooks';
 import { mkdir, mkdtempDisposable, readdir, stat, symlink, truncate, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
 import { test } from 'node:test';
-import { SafeDir, type TarEntry, tarEnd, tarHeader } from '#base';
-import { listFiles, unpackFiles } from './files.ts';
+import { readTar, SafeDir, type TarEntry, tarEnd, tarHeader } from '#base';
+import { listFiles, packFiles, unpackFiles } from './files.ts';
 
 const temporary = () => mkdtempDisposable(join(tmpdir(), 'serai-files-'));
 
@@ -35,6 +37,36 @@ test('pushed files are limited by maxPushedFiles and maxPushedFilesBytes', async
   await assert.rejects(listFiles(paths), /may have 20000 entries/);
   await truncate(source, 256 * 2 ** 20);
   await assert.rejects(listFiles([{ source, target: 'file' }]), /and 256 MiB/);
+});
+
+test('small files are packed in few pieces, without the thread pool', async () => {
+  await using directory = await temporary();
+  const texts = [...Array.from({ length: 100 }, (_, at) => 'x'.repeat(at)), 'y'.repeat(600_000)];
+  for (const [at, text] of texts.entries()) await writeFile(join(directory.path, `${100 + at}`), text);
+  let requests = 0;
+  const hook = createHook({
+    init: (_, type) => {
+      if (type.startsWith('FSREQ')) requests += 1;
+    },
+  }).enable();
+  const pieces = await Array.fromAsync(packFiles(await listFiles([{ source: directory.path, target: '' }])));
+  hook.disable();
+  assert.deepEqual({ requests, pieces: pieces.length }, { requests: 0, pieces: 3 });
+
+  const read: string[] = [];
+  for await (const { content } of readTar(Readable.from(pieces))) read.push(String(await buffer(content)));
+  assert.deepEqual(read, texts);
+});
+
+test('a file that has grown or shrunk since it was listed is not packed', async () => {
+  await using directory = await temporary();
+  const source = join(directory.path, 'file');
+  await writeFile(source, 'abc');
+  const entries = await listFiles([{ source, target: 'file' }]);
+  for (const text of ['abcd', 'ab']) {
+    await writeFile(source, text);
+    await assert.rejects(Array.fromAsync(packFiles(entries)), /changed during the push/);
+  }
 });
 
 test('an archive can neither write outside its directory nor set special mode bits', async () => {

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
 // Packs local files and directories as the layer of a pushed image, and unpacks that layer on a node. The same content
-// gives the same layer, whatever its times, so unchanged files replace no allocation.
+// gives the same layer, whatever its times, so unchanged files replace no allocation. Only commands read local
+// files, and they do so synchronously: for small files, the thread pool costs several times as much as the reading.
 
-import { createReadStream, type Stats } from 'node:fs';
-import { lstat, readdir, readlink, stat } from 'node:fs/promises';
+import { closeSync, lstatSync, openSync, readdirSync, readlinkSync, readSync, type Stats, statSync } from 'node:fs';
+import { stat } from 'node:fs/promises';
 import { isAbsolute, join, posix } from 'node:path';
 import {
   AppError,
+  endOfTurn,
   localPlatform,
   readTar,
   type SafeDir,
@@ -83,16 +85,16 @@ function packedMode(stats: Stats): number {
 }
 
 /** Yields an entry and everything below it. `depth` counts the directories between it and the pushed path. */
-async function* walk(pushed: PushedPath, depth: number, onUnusable: OnUnusable): AsyncGenerator<PackedEntry> {
+function* walk(pushed: PushedPath, depth: number, onUnusable: OnUnusable): Generator<PackedEntry> {
   const { source, target: path, omitted, emptied } = pushed;
   if (omitted?.includes(source)) return;
-  const stats = await (depth === 0 ? stat : lstat)(source);
+  const stats = depth === 0 ? statSync(source) : lstatSync(source);
   if (pushed.isOmitted?.(path, stats.isDirectory())) return;
   const local = { uid: stats.uid, gid: stats.gid, mode: stats.mode & 0o777 };
   const entry = { ...blank, source, path, local, editedMs: stats.mtimeMs, mode: packedMode(stats) };
   if (stats.isDirectory()) {
     if (path !== '') yield { ...entry, kind: 'directory' };
-    for (const name of (await readdir(source)).sort())
+    for (const name of readdirSync(source).sort())
       yield* walk(
         { ...pushed, source: join(source, name), target: posix.join(path, name) },
         depth + 1,
@@ -102,7 +104,7 @@ async function* walk(pushed: PushedPath, depth: number, onUnusable: OnUnusable):
   else if (emptied?.includes(source)) yield { ...entry, kind: 'file' };
   else if (stats.isFile()) yield { ...entry, kind: 'file', sizeBytes: stats.size };
   else if (stats.isSymbolicLink()) {
-    const given = await readlink(source);
+    const given = readlinkSync(source);
     const target = posix.normalize(localPlatform.withSlashes(given));
     if (isAbsolute(given) || target.split('/').lastIndexOf('..') + 1 >= depth)
       onUnusable(`${source} links to ${given}, outside the pushed directory`);
@@ -126,7 +128,7 @@ export async function listFiles(
     entries.set(path, entry);
   };
   for (const each of paths)
-    for await (const entry of walk({ ...each, target: splitSafePath(each.target).join('/') }, 0, onUnusable))
+    for (const entry of walk({ ...each, target: splitSafePath(each.target).join('/') }, 0, onUnusable))
       add(entry);
   for (const names of paths.map(({ target }) => splitSafePath(target)))
     for (let length = 1; length < names.length; length++) {
@@ -146,21 +148,49 @@ export async function checkUnchanged(entries: readonly PackedEntry[]): Promise<v
       throw changedError(entry);
 }
 
-/** Yields the tar archive of listed files. */
-export async function* packFiles(entries: readonly PackedEntry[]): AsyncGenerator<Buffer> {
+/** Size in bytes from which a piece of an archive is passed on. Compression has a fixed cost for each piece. */
+const pieceBytes = 256 * 1024;
+
+function* contentOf(entry: PackedEntry): Generator<Buffer> {
+  const file = openSync(entry.source, 'r');
+  try {
+    for (let left = entry.sizeBytes; ; ) {
+      // One more byte shows that the file has grown.
+      const piece = Buffer.allocUnsafe(Math.min(left + 1, pieceBytes));
+      const count = readSync(file, piece);
+      if (count === 0 && left === 0) return;
+      if (count === 0 || count > left) throw changedError(entry);
+      left -= count;
+      yield piece.subarray(0, count);
+    }
+  } finally {
+    closeSync(file);
+  }
+}
+
+function* archiveParts(entries: readonly PackedEntry[]): Generator<Buffer> {
   for (const entry of entries) {
     yield tarHeader(entry);
     if (entry.kind !== 'file' || entry.sizeBytes === 0) continue;
-    const pieces = entry.bytes ? [entry.bytes] : (createReadStream(entry.source) as AsyncIterable<Buffer>);
-    let bytes = 0;
-    for await (const piece of pieces) {
-      bytes += piece.length;
-      yield piece;
-    }
-    if (bytes !== entry.sizeBytes) throw changedError(entry);
-    yield tarPadding(bytes);
+    yield* entry.bytes ? [entry.bytes] : contentOf(entry);
+    yield tarPadding(entry.sizeBytes);
   }
-  yield tarEnd;
+}
+
+/** Yields the tar archive of listed files. */
+export async function* packFiles(entries: readonly PackedEntry[]): AsyncGenerator<Buffer> {
+  const parts: Buffer[] = [];
+  let bytes = 0;
+  for (const part of archiveParts(entries)) {
+    parts.push(part);
+    bytes += part.length;
+    if (bytes < pieceBytes) continue;
+    yield Buffer.concat(parts.splice(0));
+    bytes = 0;
+    // Lets signals and progress through.
+    await endOfTurn();
+  }
+  yield Buffer.concat([...parts, tarEnd]);
 }
 
 /**

@@ -199,8 +199,9 @@ export async function* packFiles(entries: readonly PackedEntry[]): AsyncGenerato
  */
 export async function unpackFiles(
   archive: AsyncIterable<Buffer>,
-  { into, owner }: { readonly into: SafeDir; readonly owner: SafeOwner | undefined },
+  { into: root, owner }: { readonly into: SafeDir; readonly owner: SafeOwner | undefined },
 ): Promise<void> {
+  await using into = root.holding();
   const budget = new Budget();
   const counted = async function* (): AsyncGenerator<Buffer> {
     for await (const piece of archive) {

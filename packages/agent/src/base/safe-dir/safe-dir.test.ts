@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import assert from 'node:assert/strict';
+import { createHook } from 'node:async_hooks';
 import { execFileSync } from 'node:child_process';
 import {
   mkdirSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
+  renameSync,
   rmSync,
   statSync,
   symlinkSync,
@@ -290,4 +292,50 @@ test('no operation leaks a file descriptor, even when it fails', async (t) => {
     await assert.rejects(following.readFile('a/b/f/g'));
   }
   assert.equal(openFiles(), before);
+});
+
+test('held directories are opened once, and all are closed in the end', async (t) => {
+  const { root, dir } = fixture(t);
+  const openFiles = (): number => readdirSync('/proc/self/fd').length;
+  const before = openFiles();
+  const requestsIn = async (parent: string): Promise<number> => {
+    await dir.mkdir(parent, { recursive: true });
+    await using held = dir.holding();
+    await failsWith('not-found', held.stat(`${parent}/missing/file`));
+    await held.writeFile('new', '');
+    await held.rename('new', `${parent}/first`);
+    let requests = 0;
+    const hook = createHook({
+      init: (_, type) => {
+        if (type.startsWith('FSREQ')) requests += 1;
+      },
+    }).enable();
+    await held.writeFile('new', parent);
+    await held.rename('new', `${parent}/second`);
+    hook.disable();
+    return requests;
+  };
+  assert.equal(await requestsIn('b/c/d/e'), await requestsIn('a'));
+  assert.equal(readFileSync(join(root, 'b/c/d/e/second'), 'utf8'), 'b/c/d/e');
+  assert.equal(openFiles(), before);
+});
+
+test('a held directory is looked up again after its removal, and never leads outside', async (t) => {
+  const { root, outside, dir, following } = fixture(t);
+  await using held = dir.holding();
+  for (const text of ['old', 'new']) {
+    await held.remove('a', { recursive: true });
+    await held.mkdir('a/b', { recursive: true });
+    await held.writeFile('a/b/file', text);
+  }
+  assert.equal(readFileSync(join(root, 'a/b/file'), 'utf8'), 'new');
+
+  renameSync(join(root, 'a/b'), join(root, 'moved'));
+  symlinkSync(outside, join(root, 'a/b'));
+  await held.writeFile('a/b/secret', 'changed');
+  assert.equal(readFileSync(join(outside, 'secret'), 'utf8'), 'host secret');
+  symlinkSync(outside, join(root, 'link'));
+  await failsWith('denied', held.readFile('link/secret'));
+  assert.throws(() => following.holding());
+  assert.throws(() => new SafeDir(root, { only: ['a'] }).holding());
 });

@@ -34,6 +34,7 @@ import {
   entryKindOf,
   errorCode,
   fsError,
+  HeldDirectories,
   type LinkPolicy,
   linkError,
   openChildDirectory,
@@ -111,20 +112,33 @@ export interface SafeDirOptions {
 }
 
 /**
- * File operations confined to the directory `root`, safe against symlinks and races. Keeps no file open between calls.
- * Tasks must not be able to modify `root` itself or its ancestors.
+ * File operations confined to the directory `root`, safe against symlinks and races. Keeps no file open between calls,
+ * except through `holding`. Tasks must not be able to modify `root` itself or its ancestors.
  */
 export class SafeDir {
   readonly root: string;
   readonly #links: LinkPolicy;
   readonly #only: readonly string[] | undefined;
   readonly #random: Random;
+  #held: HeldDirectories | undefined;
 
   constructor(root: string, options: SafeDirOptions = {}) {
     this.root = root;
     this.#links = options.links ?? 'refuse';
     this.#only = options.only;
     this.#random = options.random ?? systemRandom;
+  }
+
+  /**
+   * Returns the same directory for work on many files. Until it is disposed of, it keeps the latest directories open,
+   * instead of opening every part of every path. If a task moves one meanwhile, the work continues in its new place.
+   */
+  holding(): SafeDir & AsyncDisposable {
+    if (this.#links !== 'refuse' || this.#only) throw new Error('this directory must check each path');
+    const dir = new SafeDir(this.root, { random: this.#random });
+    const held = new HeldDirectories(this.root);
+    dir.#held = held;
+    return Object.assign(dir, { [Symbol.asyncDispose]: () => held.close() });
   }
 
   /** Opens a regular file for reading. The caller closes it. */
@@ -367,6 +381,7 @@ export class SafeDir {
   async #at<T>(path: string, followLast: boolean, use: (place: ResolvedPath) => Promise<T>): Promise<T> {
     const names = splitSafePath(path);
     try {
+      if (this.#held) return await this.#held.at(names, use);
       return await withResolvedPath(
         { root: this.root, names, links: this.#links, only: this.#only, followLast },
         use,

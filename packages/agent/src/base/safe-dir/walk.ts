@@ -103,6 +103,45 @@ export async function withResolvedPath<T>(
   }
 }
 
+/** Number of directories that stay open after their use: the source and the target of a move. */
+const maxHeldDirectories = 2;
+
+/** Resolves paths without following links, and keeps their directories open for the next paths in them. */
+export class HeldDirectories {
+  readonly #root: string;
+  /** By their paths, which end with a slash. The latest is last, and none is in use. */
+  readonly #idle: { readonly path: string; readonly walk: Walk; readonly directory: FileHandle }[] = [];
+
+  constructor(root: string) {
+    this.#root = root;
+  }
+
+  async at<T>(names: readonly string[], use: (place: ResolvedPath) => Promise<T>): Promise<T> {
+    // The entry may be a directory that is about to be removed or replaced.
+    await this.close(['', ...names, ''].join('/'));
+    const path = ['', ...names.slice(0, -1), ''].join('/');
+    const at = this.#idle.findIndex((each) => each.path === path);
+    const [held] = at < 0 ? [] : this.#idle.splice(at, 1);
+    const walk = held?.walk ?? new Walk(this.#root, 'refuse', undefined);
+    let directory = held?.directory;
+    try {
+      directory ??= (await walk.to(names, false)).directory;
+      return await use({ directory, name: names.at(-1) });
+    } finally {
+      if (!directory) await walk.close();
+      else if (this.#idle.push({ path, walk, directory }) > maxHeldDirectories)
+        await this.#idle.shift()?.walk.close();
+    }
+  }
+
+  /** Closes the directories at and below a path. */
+  async close(below = '/'): Promise<void> {
+    const closed = this.#idle.filter(({ path }) => path.startsWith(below));
+    for (const each of closed) this.#idle.splice(this.#idle.indexOf(each), 1);
+    for (const { walk } of closed) await walk.close();
+  }
+}
+
 type Step =
   | { readonly kind: 'entered' }
   | { readonly kind: 'entry' }

@@ -205,10 +205,13 @@ const unchanged: SeedOutcome = { skipped: [], conflicts: [], deleted: [] };
 
 /** Brings a seed's changes into a volume. @throws AppError `invalid` if there is neither a seed nor data */
 export async function seedVolume(
-  volume: SafeDir,
-  from: Place,
+  target: SafeDir,
+  source: Place,
   start: SeedingStart,
 ): Promise<SeedOutcome & { readonly isFile: boolean }> {
+  await using volume = target.holding();
+  await using dir = source.dir.holding();
+  const from = { ...source, dir };
   await unpackSeedRecord(volume.root);
   const { Files, Pending } = await readRecord(volume);
   const isSeeded = Files !== null;
@@ -248,7 +251,8 @@ function ownFiles({ Files, Pending }: SeedRecord, volume: Contents): Map<string,
 }
 
 /** Whether a volume holds exactly what seeding has written. @throws AppError `limit` if it is too large to compare */
-export async function isUnwritten(volume: SafeDir, signal: AbortSignal): Promise<boolean> {
+export async function isUnwritten(target: SafeDir, signal: AbortSignal): Promise<boolean> {
+  await using volume = target.holding();
   const record = await readRecord(volume);
   if (record.IsWritten) return false;
 

@@ -3,7 +3,16 @@
 // gives the same layer, whatever its times, so unchanged files replace no allocation. Only commands read local
 // files, and they do so synchronously: for small files, the thread pool costs several times as much as the reading.
 
-import { closeSync, lstatSync, openSync, readdirSync, readlinkSync, readSync, type Stats, statSync } from 'node:fs';
+import {
+  closeSync,
+  lstatSync,
+  openSync,
+  readdirSync,
+  readlinkSync,
+  readSync,
+  type Stats,
+  statSync,
+} from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { isAbsolute, join, posix } from 'node:path';
 import {

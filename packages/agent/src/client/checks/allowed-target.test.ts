@@ -7,10 +7,12 @@ import { egressRules, placesOf } from '#model';
 import { mockAlloc, mockJob, mockNode, mockTaskGroup } from '#testing';
 import { checkEgress, withAllowedTarget } from './allowed-target.ts';
 
+const usualPlaces = () => placesOf(['10.0.0.1'], ['172.18.0.0/16']);
+
 /** Returns the address that a check probes, or `denied`. Its allocation has the static port 5432 and the dynamic port 25000. */
 async function probed(
   [address, port]: readonly [string, number],
-  { Mode = 'host', isBroad = false, isHeld = undefined as boolean | undefined } = {},
+  { Mode = 'host', isBroad = false, isHeld = undefined as boolean | undefined, places = usualPlaces } = {},
 ): Promise<string> {
   const network = make(NetworkResource, {
     Mode,
@@ -32,7 +34,7 @@ async function probed(
   const Attributes = { ...featureAttribute('egressRules'), ...featureAttribute('hostEgressRules') };
   const ofNode = {
     rules: egressRules({ Allow: isBroad ? broadEgressGrants : null, ConfinedOnly: true }, { server: [] }),
-    places: placesOf(['10.0.0.1'], ['172.18.0.0/16']),
+    places,
     isOwn: () => false,
     isLocal: (each: string) => ['10.0.0.1', '127.0.0.1'].includes(each),
     holdsPort: async () => isHeld,
@@ -66,4 +68,11 @@ test("a check reaches its own ports under any of the node's addresses", async ()
   assert.equal(await probed(['127.0.0.1', 25_001], { isHeld: true }), 'denied');
   // The host's own database may listen on loopback.
   assert.equal(await probed(['127.0.0.1', 5432], { Mode: 'bridge', isHeld: false }), '10.0.0.1');
+});
+
+test("a check of the allocation's own container does not list the host's interfaces", async (t) => {
+  const places = t.mock.fn(usualPlaces);
+  assert.equal(await probed(['172.18.0.2', 80], { places }), '172.18.0.2');
+  assert.equal(places.mock.callCount(), 0);
+  assert.equal(await probed(['172.18.0.3', 80], { places }), 'denied');
 });

@@ -19,9 +19,9 @@ import type { AllocEgress } from '#network';
 import type { PlannedCheck } from './planned-check.ts';
 
 /** The outbound rules of the allocation that a check belongs to. */
-export interface CheckEgress extends Pick<AllocEgress, 'rules' | 'places'> {
+export interface CheckEgress extends Pick<AllocEgress, 'rules' | 'places' | 'isOwn'> {
   readonly namespace: string;
-  /** Returns the address to probe for a target that is the allocation's own, and else undefined. */
+  /** Returns the address to probe for a host port that is the allocation's own, and else undefined. */
   readonly ownAddress: (address: string, port: number) => Promise<string | undefined>;
 }
 
@@ -36,7 +36,7 @@ interface CheckedNetworks {
   readonly driverNetwork: (task: string) => DriverNetwork | string | undefined;
 }
 
-/** Returns the outbound rules for health checks. `ownAddress` returns what to probe if the target is the allocation's own. */
+/** Returns the outbound rules for health checks. `ownAddress` returns what to probe for one of the allocation's host ports. */
 export function checkEgress(
   served: CheckedAlloc,
   { egress, driverNetwork }: CheckedNetworks,
@@ -51,35 +51,42 @@ export function checkEgress(
         typeof network === 'object' && [network.address, ...(network.link?.addresses ?? [])].includes(address)
       );
     });
+  const isOwn = (address: string, port: number): boolean =>
+    isContainer(address) || egress.isOwn(address, port);
   const ownAddress = async (address: string, port: number): Promise<string | undefined> => {
-    if (egress.isOwn(address, port) || isContainer(address)) return address;
     // Checks start only once a group's ports are published.
     const given = hostPortsOf({ ...alloc, ClientStatus: 'running' }, (task) =>
       served.startedMs(task) === undefined ? undefined : {},
     ).find((each) => each.port === port && (each.address === address || egress.isLocal(address)));
     if (!given) return undefined;
-    const isOwn = given.ownProtocols.includes('tcp');
+    const isPublished = given.ownProtocols.includes('tcp');
     // Where the rules are not enforced, the task's listeners are unknown, and it can connect by itself.
     const isUnenforced = whyUnenforced(served.node(), group, Boolean(alloc.Job?.ConfinedAs)) !== undefined;
-    if (isUnenforced || (isOwn && given.address === address)) return address;
+    if (isUnenforced || (isPublished && given.address === address)) return address;
     const holdsAllListeners = await egress.holdsPort(port);
     if (holdsAllListeners) return address;
     // Undefined means that nothing listens. On the node's other addresses, the port may belong to another process.
-    return isOwn || holdsAllListeners === undefined ? given.address : undefined;
+    return isPublished || holdsAllListeners === undefined ? given.address : undefined;
   };
-  return { ...egress, ownAddress, namespace: alloc.Namespace };
+  return { ...egress, isOwn, ownAddress, namespace: alloc.Namespace };
 }
 
+const targetOf = (address: string, port: number, { places }: CheckEgress): EgressTarget => ({
+  address,
+  port,
+  place: placeOf(places(), address),
+});
+
 async function firstAllowed(
-  targets: readonly EgressTarget[],
+  addresses: readonly string[],
   port: number,
   egress: CheckEgress,
 ): Promise<string | undefined> {
-  for (const target of targets) {
-    const address = allowsEgress(egress.rules, target)
-      ? target.address
-      : await egress.ownAddress(target.address, port);
-    if (address) return address;
+  for (const address of addresses) {
+    if (egress.isOwn(address, port) || allowsEgress(egress.rules, targetOf(address, port, egress)))
+      return address;
+    const own = await egress.ownAddress(address, port);
+    if (own) return own;
   }
   return undefined;
 }
@@ -92,11 +99,11 @@ async function firstAllowed(
 export async function withAllowedTarget(planned: PlannedCheck, egress: CheckEgress): Promise<PlannedCheck> {
   const { address: host, port, check } = planned;
   const found = await lookup(host || '127.0.0.1', { all: true, order: 'ipv4first' });
-  const targets = found.map(({ address }) => ({ address, port, place: placeOf(egress.places, address) }));
-  const allowed = await firstAllowed(targets, port, egress);
+  const addresses = found.map(({ address }) => address);
+  const allowed = await firstAllowed(addresses, port, egress);
   if (!allowed) {
-    const fix = targets[0]
-      ? ` An operator can allow it: ${allowEgressCommand(egress.namespace, targets[0])}`
+    const fix = addresses[0]
+      ? ` An operator can allow it: ${allowEgressCommand(egress.namespace, targetOf(addresses[0], port, egress))}`
       : '';
     throw new AppError('denied', `the namespace's outbound rules deny ${joinHostPort(host, port)}.${fix}`);
   }

@@ -53,7 +53,8 @@ interface NodeEgressDependencies {
 /** The rules that an allocation must obey, for the connections that its agent makes for it. */
 export interface AllocEgress {
   readonly rules: readonly EgressRule[];
-  readonly places: EgressPlaces;
+  /** Lists the host's interfaces, of which each allocation adds one. */
+  readonly places: () => EgressPlaces;
   /** Whether an address and TCP port lead to the allocation's namespace. */
   readonly isOwn: (address: string, port: number) => boolean;
   /** Whether an address is one of this host's. */
@@ -181,7 +182,7 @@ export class NodeEgress {
     const cgroups = (ruled.sources ?? []).flatMap(({ cgroup }) => cgroup ?? []);
     const holdsPort = async (port: number) =>
       (await listenersHeld([`${port}/tcp`], cgroups)).get(`${port}/tcp`);
-    return { rules: ruled.rules, places: this.#places(), isOwn, isLocal, holdsPort };
+    return { rules: ruled.rules, places: () => this.#places(), isOwn, isLocal, holdsPort };
   }
 
   /** Restores what another program has removed. */

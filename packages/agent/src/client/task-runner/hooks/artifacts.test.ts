@@ -60,7 +60,7 @@ async function scene(t: TestContext, get: Get = pretend, inspect = true, contain
     },
   };
   const nodeAddresses = async (): Promise<string[]> => ['10.0.0.5'];
-  const egress = { rules: [], places: placesOf(['203.0.113.1'], []) };
+  const egress = { rules: [], places: () => placesOf(['203.0.113.1'], []) };
   const outbound = {
     egress: { of: (allocId: string) => (allocId === 'ruled' ? egress : undefined) },
   } as never;

@@ -68,13 +68,18 @@ export function adoptArtifacts(taskStateDir: string): Promise<void> {
 }
 
 /** Returns outbound rules in the form that the fetcher takes. */
-const byNetworks = ({ rules, places }: AllocEgress) =>
-  rules.map(({ to, ...rule }) => ({ ...rule, networks: 'place' in to ? places[to.place] : [to.network] }));
+function byNetworks(egress: AllocEgress) {
+  const places = egress.places();
+  return egress.rules.map(({ to, ...rule }) => ({
+    ...rule,
+    networks: 'place' in to ? places[to.place] : [to.network],
+  }));
+}
 
 /** Returns the addresses that outbound rules know as those of nodes, which include their public ones. */
 function nodesOf(egress: AllocEgress | undefined): string[] {
   const loopback = placesOf([], []).node;
-  return (egress?.places.node ?? []).filter((network) => !loopback.includes(network));
+  return (egress?.places().node ?? []).filter((network) => !loopback.includes(network));
 }
 
 /** Returns the function that downloads one artifact into its staging directory. */

@@ -13,6 +13,9 @@ export interface TreeEntry {
   readonly stats: Stats;
 }
 
+/** Number of entries that are looked at together. One at a time, most of the cost is waking threads. */
+const batchEntries = 64;
+
 /**
  * Walks a downloaded artifact's directory tree, yielding the root and everything below it without following links.
  * Entries that vanish meanwhile are skipped.
@@ -20,13 +23,15 @@ export interface TreeEntry {
 export async function* walkTree(root: string): AsyncGenerator<TreeEntry> {
   const pending = [Buffer.from(root)];
   const start = Buffer.byteLength(root) + 1;
-  for (let path = pending.pop(); path !== undefined; path = pending.pop()) {
-    const stats = await lstat(path).catch(ignoreMissing);
-    if (!stats) continue;
-    yield { path, relative: path.toString('utf8', start), stats };
-    if (!stats.isDirectory()) continue;
-    for await (const { name } of (await opendir(path, { encoding: 'latin1' }).catch(ignoreMissing)) ?? [])
-      pending.push(Buffer.concat([path, Buffer.from(`/${name}`, 'latin1')]));
+  while (pending.length > 0) {
+    const batch = pending.splice(-batchEntries).map(async (path) => ({ path, stats: await lstat(path).catch(ignoreMissing) }));
+    for (const { path, stats } of await Promise.all(batch)) {
+      if (!stats) continue;
+      yield { path, relative: path.toString('utf8', start), stats };
+      if (!stats.isDirectory()) continue;
+      for await (const { name } of (await opendir(path, { encoding: 'latin1' }).catch(ignoreMissing)) ?? [])
+        pending.push(Buffer.concat([path, Buffer.from(`/${name}`, 'latin1')]));
+    }
   }
 }
 

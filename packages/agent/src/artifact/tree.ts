@@ -24,7 +24,9 @@ export async function* walkTree(root: string): AsyncGenerator<TreeEntry> {
   const pending = [Buffer.from(root)];
   const start = Buffer.byteLength(root) + 1;
   while (pending.length > 0) {
-    const batch = pending.splice(-batchEntries).map(async (path) => ({ path, stats: await lstat(path).catch(ignoreMissing) }));
+    const batch = pending
+      .splice(-batchEntries)
+      .map(async (path) => ({ path, stats: await lstat(path).catch(ignoreMissing) }));
     for (const { path, stats } of await Promise.all(batch)) {
       if (!stats) continue;
       yield { path, relative: path.toString('utf8', start), stats };

@@ -49,7 +49,8 @@ test('small files are packed in few pieces, without the thread pool', async () =
       if (type.startsWith('FSREQ')) requests += 1;
     },
   }).enable();
-  const pieces = await Array.fromAsync(packFiles(await listFiles([{ source: directory.path, target: '' }])));
+  const entries = await listFiles([{ source: directory.path, target: '' }]);
+  const pieces = await Readable.from(packFiles(entries)).toArray();
   hook.disable();
   assert.deepEqual({ requests, pieces: pieces.length }, { requests: 0, pieces: 3 });
 
@@ -65,7 +66,7 @@ test('a file that has grown or shrunk since it was listed is not packed', async 
   const entries = await listFiles([{ source, target: 'file' }]);
   for (const text of ['abcd', 'ab']) {
     await writeFile(source, text);
-    await assert.rejects(Array.fromAsync(packFiles(entries)), /changed during the push/);
+    await assert.rejects(buffer(packFiles(entries)), /changed during the push/);
   }
 });
 

@@ -7,7 +7,7 @@ import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { request } from 'node:https';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { TestCa } from '#testing';
+import { TestCa } from '../../src/testing/test-ca.ts';
 import { TestEtcd, withoutEtcd } from '../fixtures/engine/test-etcd.ts';
 import { processesOf } from './stage/processes.ts';
 import { eventually, waitTimeoutMs } from './stage/program.ts';

@@ -17,7 +17,7 @@ import {
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { skipUnlessNightly } from '#testing';
+import { skipUnlessNightly } from '../../src/testing/repetitions.ts';
 import { serveGit } from './stage/git-server.ts';
 import { unmountBelow } from './stage/mounts.ts';
 import { endProcessesOf } from './stage/processes.ts';

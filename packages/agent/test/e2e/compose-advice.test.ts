@@ -3,7 +3,7 @@
 
 import { spawn } from 'node:child_process';
 import { test } from 'node:test';
-import { skipUnlessNightly } from '#testing';
+import { skipUnlessNightly } from '../../src/testing/repetitions.ts';
 import { isInDockerBox } from '../integration/docker/docker-box.ts';
 import { AdvisedProject } from './compose-advice/project.ts';
 import { registryAddress } from './compose-advice/services.ts';

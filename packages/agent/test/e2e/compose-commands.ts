@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
-import { skipUnlessNightly } from '#testing';
+import { skipUnlessNightly } from '../../src/testing/repetitions.ts';
 import { scalingAdvice } from './compose-advice/data.ts';
 import { AdvisedProject } from './compose-advice/project.ts';
 import { checkDependents } from './compose-dependents.ts';

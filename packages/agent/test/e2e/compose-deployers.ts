@@ -8,7 +8,7 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { isOperationOpen, type Operation, type Project } from '@serai/api';
 import { seededRandom, systemClock } from '#base';
-import { repetitions } from '#testing';
+import { repetitions } from '../../src/testing/repetitions.ts';
 import type { ComposeMachine } from './stage/compose-machine.ts';
 import { eventually, Running, waitTimeoutMs } from './stage/program.ts';
 

@@ -7,7 +7,7 @@ import { get } from 'node:http';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import type { TestContext } from 'node:test';
-import { skipUnlessNightly } from '#testing';
+import { skipUnlessNightly } from '../../src/testing/repetitions.ts';
 import { searchFiles, searchRoutes } from './compose-marker-search.ts';
 import type { ComposeMachine } from './stage/compose-machine.ts';
 import { eventually, type RunOptions, waitTimeoutMs } from './stage/program.ts';

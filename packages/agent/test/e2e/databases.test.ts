@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import { test } from 'node:test';
-import { skipUnlessNightly } from '#testing';
+import { skipUnlessNightly } from '../../src/testing/repetitions.ts';
 import { isInDockerBox } from '../integration/docker/docker-box.ts';
 import { restic } from './stage/backup-targets.ts';
 

@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { membersFile } from '#membership';
+import { membersFile } from '../../src/membership/known-members.ts';
 import { TestEtcd, withoutEtcd } from '../fixtures/engine/test-etcd.ts';
 import { root, runProgram } from './stage/program.ts';
 import { Stage } from './stage/stage.ts';

@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { skipUnlessNightly } from '#testing';
+import { skipUnlessNightly } from '../../src/testing/repetitions.ts';
 import { ComposeMachine } from './stage/compose-machine.ts';
 import { serveGit } from './stage/git-server.ts';
 import { GitShop, gitLogin } from './stage/git-shop.ts';

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { skipUnlessNightly } from '#testing';
+import { skipUnlessNightly } from '../../src/testing/repetitions.ts';
 import { appTutorial } from './machines/stage/tutorial.ts';
 import { ComposeMachine } from './stage/compose-machine.ts';
 import { serveGit } from './stage/git-server.ts';

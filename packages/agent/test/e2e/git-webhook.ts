@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { after, test } from 'node:test';
 import { systemClock } from '#base';
-import { skipUnlessNightly } from '#testing';
+import { skipUnlessNightly } from '../../src/testing/repetitions.ts';
 import { ComposeMachine } from './stage/compose-machine.ts';
 import { serveGit } from './stage/git-server.ts';
 import { GitShop, gitLogin } from './stage/git-shop.ts';

@@ -10,7 +10,7 @@ import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { routes } from '@serai/api';
-import { skipUnlessNightly } from '#testing';
+import { skipUnlessNightly } from '../../src/testing/repetitions.ts';
 import { BuildMachine, baseImage, machineAddress } from './stage/build-machine.ts';
 import { serveGit } from './stage/git-server.ts';
 import { GitShop, gitLogin } from './stage/git-shop.ts';

@@ -2,7 +2,7 @@
 
 import { globSync } from 'node:fs';
 import { test } from 'node:test';
-import { skipUnlessNightly } from '#testing';
+import { skipUnlessNightly } from '../../src/testing/repetitions.ts';
 import { isInDockerBox } from '../integration/docker/docker-box.ts';
 import { restic } from './stage/backup-targets.ts';
 

@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
-import { skipUnlessNightly } from '#testing';
+import { skipUnlessNightly } from '../../src/testing/repetitions.ts';
 import { isInDockerBox } from '../integration/docker/docker-box.ts';
 import { restic } from './stage/backup-targets.ts';
 import { ComposeMachine } from './stage/compose-machine.ts';

@@ -9,7 +9,7 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { TestCa } from '#testing';
+import { TestCa } from '../../src/testing/test-ca.ts';
 import { HttpsUser } from './stage/https-user.ts';
 import { eventually, waitTimeoutMs } from './stage/program.ts';
 import { Stage, type TestAgent } from './stage/stage.ts';

@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { skipUnlessNightly } from '#testing';
+import { skipUnlessNightly } from '../../src/testing/repetitions.ts';
 import { client, startProvider } from '../integration/acl/oidc-provider.ts';
 import { Stage } from './stage/stage.ts';
 import { put, startAclAgent } from './ui/access.ts';

@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { BrowserContext } from 'playwright-core';
-import { skipUnlessNightly } from '#testing';
+import { skipUnlessNightly } from '../../src/testing/repetitions.ts';
 import { Stage } from './stage/stage.ts';
 import { startAclAgent } from './ui/access.ts';
 import { hasBrowser, TestBrowser } from './ui/browser.ts';

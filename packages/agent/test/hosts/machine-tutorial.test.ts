@@ -6,8 +6,8 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { skipUnlessNightly } from '#testing';
 import { manifest } from '../../../../scripts/package/release.ts';
+import { skipUnlessNightly } from '../../src/testing/repetitions.ts';
 import { guideHaproxyConfig, startLoad, startOn } from '../e2e/machines/stage/ingress.ts';
 import { holds } from '../e2e/machines/stage/mesh.ts';
 import {

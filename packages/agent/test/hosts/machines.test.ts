@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { skipUnlessNightly } from '#testing';
+import { skipUnlessNightly } from '../../src/testing/repetitions.ts';
 import { skipWithoutMachines } from '../e2e/machines/stage/machine.ts';
 import { withoutShipped } from '../e2e/stage/shipped.ts';
 import type { Container } from './container.ts';

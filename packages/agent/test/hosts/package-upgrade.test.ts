@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { MachinePorts } from '@serai/api';
-import { skipUnlessNightly } from '#testing';
+import { skipUnlessNightly } from '../../src/testing/repetitions.ts';
 import { skipWithoutMachines } from '../e2e/machines/stage/machine.ts';
 import { eventually } from '../e2e/stage/program.ts';
 import type { Container } from './container.ts';

@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { skipUnlessNightly } from '#testing';
+import { skipUnlessNightly } from '../../src/testing/repetitions.ts';
 import { curlOn } from '../e2e/machines/stage/ingress.ts';
 import { Machine, skipWithoutMachines } from '../e2e/machines/stage/machine.ts';
 import { MachineUser } from '../e2e/machines/stage/machine-user.ts';

@@ -6,7 +6,7 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { skipUnlessNightly } from '#testing';
+import { skipUnlessNightly } from '../../src/testing/repetitions.ts';
 import { codeBlocks, pages } from '../arch/pages.ts';
 import { skipWithoutMachines } from '../e2e/machines/stage/machine.ts';
 import { Container } from './container.ts';

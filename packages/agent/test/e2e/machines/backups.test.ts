@@ -6,7 +6,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import type { BackupOverview, BackupSource } from '@serai/api';
-import { skipUnlessNightly } from '#testing';
+import { skipUnlessNightly } from '../../../src/testing/repetitions.ts';
 import { s3Credentials } from '../stage/backup-targets.ts';
 import { curlOn, startLoad } from './stage/ingress.ts';
 import type { MachineUser } from './stage/machine-user.ts';

@@ -6,7 +6,7 @@ import { cpSync, mkdtempSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, type TestContext, test } from 'node:test';
-import { skipUnlessNightly } from '#testing';
+import { skipUnlessNightly } from '../../../src/testing/repetitions.ts';
 import { root, runProgram, waitTimeoutMs } from '../stage/program.ts';
 import { shippedDirectory, useDistributionEtcd, withoutShipped } from '../stage/shipped.ts';
 import { lanOf } from './stage/lan.ts';

@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { skipUnlessNightly } from '#testing';
+import { skipUnlessNightly } from '../../../src/testing/repetitions.ts';
 import { withoutEtcd } from '../../fixtures/engine/test-etcd.ts';
 import { eventually } from '../stage/program.ts';
 import { jobText } from './stage/job-text.ts';

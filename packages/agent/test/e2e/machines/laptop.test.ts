@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
-import { skipUnlessNightly } from '#testing';
+import { skipUnlessNightly } from '../../../src/testing/repetitions.ts';
 import { makeRoot } from '../../integration/docker/docker-box.ts';
 import { root } from '../stage/program.ts';
 import { installLaptopCli, skipWithoutOldestNode } from './stage/laptop-cli.ts';

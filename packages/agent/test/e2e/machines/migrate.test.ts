@@ -6,7 +6,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import type { Role } from '#pki';
-import { TestCa } from '#testing';
+import { TestCa } from '../../../src/testing/test-ca.ts';
 import { processIdentity } from '../stage/processes.ts';
 import { Cluster } from './stage/cluster.ts';
 import type { Host } from './stage/host.ts';

@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { skipUnlessNightly } from '#testing';
+import { skipUnlessNightly } from '../../../src/testing/repetitions.ts';
 import { appsTrack } from './month/apps/track.ts';
 import { Results } from './month/results.ts';
 import { runTrack } from './month/run.ts';

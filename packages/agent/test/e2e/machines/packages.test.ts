@@ -19,9 +19,9 @@ import {
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { after, before, type TestContext, test } from 'node:test';
-import { skipUnlessNightly } from '#testing';
 import { run } from '../../../../../scripts/package/release.ts';
 import { nodeFolder } from '../../../../../scripts/package/tree.ts';
+import { skipUnlessNightly } from '../../../src/testing/repetitions.ts';
 import { root } from '../stage/program.ts';
 import { CleanRoot } from './stage/clean-root.ts';
 import { skipWithoutMachines } from './stage/machine.ts';

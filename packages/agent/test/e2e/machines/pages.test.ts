@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { chmodSync, cpSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { skipUnlessNightly } from '#testing';
+import { skipUnlessNightly } from '../../../src/testing/repetitions.ts';
 import { type CodeBlock, codeBlocks, type Page, pages } from '../../arch/pages.ts';
 import { eventually, root, waitTimeoutMs } from '../stage/program.ts';
 import { GuideMachine } from './stage/guide.ts';

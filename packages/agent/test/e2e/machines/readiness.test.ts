@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { cpSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { skipUnlessNightly } from '#testing';
+import { skipUnlessNightly } from '../../../src/testing/repetitions.ts';
 import { startLoad } from './stage/ingress.ts';
 import { holds } from './stage/mesh.ts';
 import { skipWithoutTutorialMachines, TutorialMachines } from './stage/tutorial.ts';

@@ -7,7 +7,7 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import type { MachineStatus } from '@serai/api';
-import { skipUnlessNightly } from '#testing';
+import { skipUnlessNightly } from '../../../src/testing/repetitions.ts';
 import { eventually } from '../stage/program.ts';
 import { DatabaseCluster, skipWithoutDatabase } from './database/cluster.ts';
 import { curlOn, guideHaproxyConfig, type Load, startLoad, startOn } from './stage/ingress.ts';

@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { skipUnlessNightly } from '#testing';
+import { skipUnlessNightly } from '../../../src/testing/repetitions.ts';
 import { holds } from './stage/mesh.ts';
 import { skipWithoutTutorialMachines, TutorialMachines } from './stage/tutorial.ts';
 

@@ -5,7 +5,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { skipUnlessNightly } from '#testing';
+import { skipUnlessNightly } from '../../../src/testing/repetitions.ts';
 import { root } from '../stage/program.ts';
 import { GuideMachine } from './stage/guide.ts';
 import { skipWithoutMachines } from './stage/machine.ts';

@@ -4,7 +4,7 @@
 
 import assert from 'node:assert/strict';
 import { describe, type TestContext, test } from 'node:test';
-import { skipUnlessNightly } from '#testing';
+import { skipUnlessNightly } from '../../../src/testing/repetitions.ts';
 import { lastRelease, oldProgram } from '../../released/old-program.ts';
 import { ArchivedMachine } from '../../released/stored/machine.ts';
 import { type Recipe, recipes } from '../../released/stored/recipes.ts';

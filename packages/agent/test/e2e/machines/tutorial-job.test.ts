@@ -6,7 +6,7 @@ import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import type { IngressStatus } from '@serai/api';
-import { skipUnlessNightly } from '#testing';
+import { skipUnlessNightly } from '../../../src/testing/repetitions.ts';
 import { curlOn, startLoad, startOn } from './stage/ingress.ts';
 import { holds } from './stage/mesh.ts';
 import { jobTutorial, skipWithoutTutorialMachines, TutorialMachines } from './stage/tutorial.ts';

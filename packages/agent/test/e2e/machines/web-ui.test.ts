@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import type { Page } from 'playwright-core';
 import { systemClock } from '#base';
-import { skipUnlessNightly } from '#testing';
+import { skipUnlessNightly } from '../../../src/testing/repetitions.ts';
 import { waitTimeoutMs } from '../stage/program.ts';
 import { desktop, hasBrowser, phone, TestBrowser } from '../ui/browser.ts';
 import { fill, press } from '../ui/checks/tenants.ts';

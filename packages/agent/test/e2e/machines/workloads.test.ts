@@ -3,7 +3,7 @@
 // does that with three servers.
 
 import { test } from 'node:test';
-import { skipUnlessNightly } from '#testing';
+import { skipUnlessNightly } from '../../../src/testing/repetitions.ts';
 import { skipWithoutWorkloads, UpgradeTrial } from './workloads/trial.ts';
 
 const options = { skip: skipUnlessNightly() || skipWithoutWorkloads(), timeout: 900_000 };

@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { skipUnlessNightly } from '#testing';
+import { skipUnlessNightly } from '../../../src/testing/repetitions.ts';
 import { maintenanceTrack, shortYear } from './month/maintenance/track.ts';
 import { runTrack } from './month/run.ts';
 import { skipWithoutMachines } from './stage/machine.ts';

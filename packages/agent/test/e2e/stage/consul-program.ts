@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { systemClock } from '#base';
-import { freePorts } from '#testing';
+import { freePorts } from '../../../src/testing/free-ports.ts';
 
 export interface ConsulProgramOptions {
   /** Whether to enable ACLs, with a default deny policy. */

@@ -7,7 +7,7 @@ import { make, Status_Ping } from '@serai/api';
 import { nullLogger, nullMetrics, Secret, systemClock } from '#base';
 import { TlsStore, tlsMaterial } from '#pki';
 import { ConnectionPool, clientPool, connectionFailure, secureDial } from '#rpc';
-import { strictTls } from '#testing';
+import { strictTls } from '../../../src/testing/test-ca.ts';
 import type { Newcomer } from './newcomer.ts';
 import { waitTimeoutMs } from './program.ts';
 

@@ -7,8 +7,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Secret, systemClock, systemRandom } from '#base';
-import { freePorts } from '#testing';
 import { VaultClient, type VaultServer } from '#vault';
+import { freePorts } from '../../../src/testing/free-ports.ts';
 import { eventually, waitTimeoutMs } from './program.ts';
 
 export interface VaultProgramOptions {

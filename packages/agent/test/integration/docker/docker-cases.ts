@@ -21,7 +21,7 @@ import { gzipSync } from 'node:zlib';
 import { AllocatedMemoryResources, AllocatedTaskResources, make } from '@serai/api';
 import { systemClock } from '#base';
 import { adoptedContainer, type TaskStart } from '#drivers';
-import { skipUnlessNightly } from '#testing';
+import { skipUnlessNightly } from '../../../src/testing/repetitions.ts';
 import { DockerDaemon } from './docker-box.ts';
 import { type Config, DockerFixture, never, openDriver, testImage } from './docker-fixture.ts';
 import { checkForeignPlatform, checkSkippedLayer } from './incomplete-images.ts';

@@ -12,7 +12,7 @@ import { tarEnd } from '#base';
 import type { PushedImages } from '#drivers';
 import { BlobFiles, tarFile } from '#images';
 import { parsePushedReference } from '#model';
-import { digestOf, mockImage } from '#testing';
+import { digestOf, mockImage } from '../../../src/testing/mock-image.ts';
 import { DockerFixture } from './docker-fixture.ts';
 
 const namespace = 'default';

@@ -11,7 +11,7 @@ import { gzipSync } from 'node:zlib';
 import { systemClock } from '#base';
 import type { PushedImages } from '#drivers';
 import { BlobFiles } from '#images';
-import { digestOf, mockImage } from '#testing';
+import { digestOf, mockImage } from '../../../src/testing/mock-image.ts';
 import { boxHome, makeRoot } from './docker-box.ts';
 import { DockerFixture, never, openDriver } from './docker-fixture.ts';
 import { checkPartialLoads } from './partial-load.ts';

@@ -5,7 +5,7 @@ import { execFile, spawn } from 'node:child_process';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { systemClock, systemRandom } from '#base';
-import { createIngressAuthority, issueLocalCertificate } from '#ingress';
+import { createIngressAuthority, issueLocalCertificate } from '../../../../src/ingress/certificates/issue.ts';
 import type { MachineUser } from './machine-user.ts';
 import { holds, onNode, shellTask } from './mesh.ts';
 

@@ -5,7 +5,10 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '#base';
-import { findLinearizabilityViolation, type RegisterOperation } from '#testing';
+import {
+  findLinearizabilityViolation,
+  type RegisterOperation,
+} from '../../../../src/testing/register-history.ts';
 import type { Api } from './api.ts';
 
 /** Number of operations on a register before the next one is used, which keeps each history quick to check. */

@@ -4,7 +4,7 @@
 
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { skipUnlessNightly } from '#testing';
+import { skipUnlessNightly } from '../../../../src/testing/repetitions.ts';
 import { Cluster } from './cluster.ts';
 import type { Heartbeats } from './configuration.ts';
 import { skipWithoutMachines } from './machine.ts';

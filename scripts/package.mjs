@@ -24,7 +24,8 @@ Builds the package for this machine and the CLI's in release/. The same sources 
   --arch ARCHS     any of ${archs.join()}
   --out DIRECTORY  new, empty, or containing only an earlier release
   --fast           compress less, for tests
-  --no-go          leave out etcd and restic, for tests`;
+  --no-go          leave out etcd and restic, for tests
+  --use-dist       take dist/ as it is instead of bundling again, for tests`;
 
 function stop(message) {
   console.error(`package: ${message}`);
@@ -36,7 +37,8 @@ function readOptions() {
   if (!util.parseArgs) return {};
   const flag = { type: 'boolean' };
   const text = { type: 'string' };
-  const options = { all: flag, only: text, arch: text, out: text, fast: flag, 'no-go': flag, help: flag };
+  const forTests = { fast: flag, 'no-go': flag, 'use-dist': flag };
+  const options = { all: flag, only: text, arch: text, out: text, help: flag, ...forTests };
   try {
     return util.parseArgs({ options }).values;
   } catch (error) {
@@ -65,6 +67,7 @@ function planOf(options) {
     out: resolve(options.out || join(root, 'release')),
     hasGoPrograms: !options['no-go'] && wanted.some((kind) => kind !== 'npm' && kind !== 'cli'),
     gzipLevel: options.fast ? 1 : 6,
+    usesDist: Boolean(options['use-dist']),
   };
 }
 

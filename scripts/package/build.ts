@@ -2,8 +2,17 @@
 // Builds the packages that scripts/package.mjs has chosen, with their checksums and a bill of materials.
 
 import { createHash } from 'node:crypto';
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import {
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { basename, join } from 'node:path';
 import { goParts } from './go-programs.ts';
 import { containerImage } from './image.ts';
 import { prepareOutputDirectory } from './output-directory.ts';
@@ -17,9 +26,10 @@ type Kind = 'npm' | 'cli' | 'archive' | 'deb' | 'rpm' | 'image';
 interface Plan extends Pick<Release, 'out' | 'hasGoPrograms' | 'gzipLevel'> {
   readonly kinds: readonly Kind[];
   readonly archs: readonly Arch[];
+  readonly usesDist: boolean;
 }
 
-const { kinds, archs, out, hasGoPrograms, gzipLevel }: Plan = JSON.parse(process.argv[2] ?? '');
+const { kinds, archs, out, hasGoPrograms, gzipLevel, usesDist }: Plan = JSON.parse(process.argv[2] ?? '');
 
 function make(release: Release, kind: Kind): readonly Part[] {
   if (kind === 'npm' || kind === 'cli') {
@@ -48,7 +58,10 @@ try {
     hasGoPrograms,
     gzipLevel,
   };
-  run(process.execPath, ['scripts/bundle.mjs', join(work, 'bundle')]);
+  const bundle = join(work, 'bundle');
+  const filter = (path: string): boolean => basename(path) !== 'compile-cache';
+  if (usesDist) cpSync(join(root, 'dist'), bundle, { recursive: true, filter });
+  else run(process.execPath, ['scripts/bundle.mjs', bundle]);
   const debian = kinds.flatMap((kind) => make(release, kind));
   writeFileSync(
     join(out, `serai-${release.version}.spdx.json`),

@@ -41,12 +41,12 @@ async function cached(kind: string, scriptName: string, ...args: readonly string
   return image;
 }
 
-/** Builds this checkout's Debian package and archive, without etcd and restic, in a new directory, and returns their paths. */
+/** Packs this checkout's bundle as a Debian package and an archive, without etcd and restic, in a new directory, and returns their paths. */
 export async function buildPackages(
   out: string,
   { arch = process.arch as string, only = 'deb,archive' } = {},
 ): Promise<{ deb: string; archive: string }> {
-  const options = [`--only=${only}`, '--fast', '--no-go', `--arch=${arch}`, `--out=${out}`];
+  const options = [`--only=${only}`, '--fast', '--no-go', '--use-dist', `--arch=${arch}`, `--out=${out}`];
   await run(process.execPath, ['scripts/package.mjs', ...options]);
   const file = (suffix: string): string =>
     join(out, readdirSync(out).find((name) => name.endsWith(suffix)) ?? '');

@@ -193,7 +193,8 @@ test('a reload every 100 ms under load drops no request and leaves nothing open'
   await Promise.all([work(), work(), work(), work(), reload(), probe()]);
   t.diagnostic(`${count.requests} requests, ${count.reloads} reloads, ${count.probes} probes`);
   assert.ok(count.requests > 0 && count.reloads > 1 && count.probes > 0);
-  assert.match(agent.running.stdout, /configuration reloaded/);
+  // A reload that overlaps the next swap is rejected, and the last one may still be running.
+  await agent.running.until(/configuration reloaded/);
   for (let i = 0; i < 150 && descriptors() > before + 8; i++) await sleep(100);
   assert.ok(descriptors() <= before + 8, `${before} descriptors before, ${descriptors()} after`);
 });

@@ -16,6 +16,7 @@ export * from './join/join-connect.ts';
 export * from './join/join-token.ts';
 export * from './join/key-proof.ts';
 export * from './join/pinned-chain.ts';
+export * from './names/context-holder.ts';
 export * from './names/identity-uri.ts';
 export * from './names/name-constraints.ts';
 export * from './names/peer-identity.ts';

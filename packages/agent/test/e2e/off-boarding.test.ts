@@ -63,6 +63,10 @@ test('off-boarding', { skip: program === undefined && 'Vault is not installed he
       async () =>
         /certificate\s+was\s+revoked/.test((await admin.serai(['job', 'status'], desk)).stderr) || undefined,
     );
+    assert.match(
+      (await admin.ok('audit search -user=alice -outcome=denied')).stdout,
+      /alice +\w+ +certificate\.connect .* its certificate is revoked/,
+    );
     assert.match(stderr, /token: .*\w+ "alice"[\s\S]*open invitation or join token: \w+ for "laptop"/);
     await admin.ok('operator snapshot restore before.snap');
     assert.deepEqual(await Promise.all([alice, derived].map(works)), [false, false]);

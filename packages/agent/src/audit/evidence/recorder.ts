@@ -34,11 +34,15 @@ const isWriteOfProgram = ({ kind, operation, caller }: AuditedCall): boolean =>
   kind === 'change' &&
   (caller.isTask === true || /^(kv|consul|session|txn|mesh\.sign-service)\b/.test(operation));
 
-/** Logs a denied job plan or validation as a denied change: the CLI stops there, and never submits the change itself. */
+/** The reads with which commands check a change before they submit it. */
+const checks = ['job.plan', 'job.validate', 'overview.impact'];
+
+/** Logs a denied check as a denied change: the CLI stops there, and never submits the change itself. */
 function asAttempt(decision: Decision): Decision {
   const { call, outcome } = decision;
-  const isCheck = call.operation === 'job.plan' || call.operation === 'job.validate';
-  return isCheck && isRefusal(outcome) ? { ...decision, call: { ...call, kind: 'change' } } : decision;
+  return checks.includes(call.operation) && isRefusal(outcome)
+    ? { ...decision, call: { ...call, kind: 'change' } }
+    : decision;
 }
 
 /** An agent's recorder of evidence. */

@@ -16,6 +16,7 @@ export interface ConnectionAcceptorOptions {
   readonly store: TlsStore | undefined;
   readonly connections: Connections;
   readonly admits?: ((socket: Socket) => boolean) | undefined;
+  readonly onRevoked?: (peer: PeerIdentity, socket: Socket) => void;
   readonly clock: Clock;
   readonly log: Logger;
   /** Starts reading requests from a socket. */
@@ -60,6 +61,7 @@ export class ConnectionAcceptor {
         {
           handshakeTimeoutMs: this.#timeoutMs,
           revokedReply,
+          onRevoked: (peer, socket) => parts.onRevoked?.(peer, socket),
           clientCertificate: ({ rules }) =>
             rules.verifyHttpsClient && !parts.browsers ? 'required' : 'none',
         },

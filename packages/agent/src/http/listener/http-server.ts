@@ -21,6 +21,7 @@ import { ConnectionAcceptor } from './connection-acceptor.ts';
 import { Connections } from './connections.ts';
 import { Pipeline } from './pipeline.ts';
 import { ResponseWriter, stoppingError } from './response-writer.ts';
+import { auditRevokedPeer } from './revoked-peer.ts';
 import { UiFiles } from './ui-files.ts';
 
 // Serves the pipelined requests of a connection one at a time. node:http starts all that it has read at once, so a
@@ -188,6 +189,7 @@ export class HttpServer implements Startable {
       admits: tasks ? undefined : this.#dependencies.admits,
       store: tasks ? undefined : this.#dependencies.tls,
       connections,
+      onRevoked: (peer, socket) => auditRevokedPeer(this.#dependencies, peer, socket),
       clock: this.#dependencies.clock,
       log: this.#dependencies.log,
       serve: (socket) => {

@@ -29,6 +29,8 @@ interface TlsAcceptorOptions {
   readonly sendCas?: boolean;
   /** The reply to whatever a peer with a revoked certificate sends first. Node can't send the TLS alert for that. */
   readonly revokedReply?: string;
+  /** Called for each connection of such a peer. */
+  readonly onRevoked?: (peer: PeerIdentity, socket: Socket) => void;
 }
 
 interface Waiting {
@@ -122,9 +124,9 @@ export class TlsAcceptor {
       return;
     }
     waiting.refusal = peer && this.#store.refusal(peer);
-    if (waiting.refusal !== undefined) {
-      if (peer?.forStateOnly) socket.destroy();
-      else this.#dismiss(socket);
+    if (peer && waiting.refusal !== undefined) {
+      if (peer.forStateOnly) socket.destroy();
+      else this.#dismiss(socket, peer);
       return;
     }
     socket.allowHalfOpen = waiting.allowHalfOpen;
@@ -132,8 +134,9 @@ export class TlsAcceptor {
   }
 
   /** Closing a socket with unread data would reset it, so the reply waits for the request, which is never parsed. */
-  #dismiss(socket: TLSSocket): void {
-    const { revokedReply, handshakeTimeoutMs } = this.#options;
+  #dismiss(socket: TLSSocket, peer: PeerIdentity): void {
+    const { revokedReply, onRevoked, handshakeTimeoutMs } = this.#options;
+    onRevoked?.(peer, socket);
     const close = (): void => void socket.destroy();
     if (revokedReply === undefined) close();
     else socket.setTimeout(handshakeTimeoutMs, close).once('data', () => socket.end(revokedReply, close));

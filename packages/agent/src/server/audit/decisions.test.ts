@@ -250,3 +250,34 @@ test('only a management token may search or verify the audit log', async (t) => 
     assert.match((await ask(root, `GET ${path}`)).text, /keeps no audit log: set audit \{ enabled = true \}/);
   }
 });
+
+test("a namespace's event is in that namespace, and says which settings have changed", async (t) => {
+  const { asRoot, search } = await audited(t);
+  const Capabilities = { EnabledTaskDrivers: ['*', 'raw_exec'] };
+  await asRoot('PUT /v1/namespace/shop', { Name: 'shop', Egress: { Internet: false } });
+  await asRoot('PUT /v1/namespace/shop', { Name: 'shop', Capabilities });
+  const Egress = { Allow: [{ To: '10.0.0.9', Ports: ['9099'] }] };
+  await asRoot('PUT /v1/namespace/shop', { Name: 'shop', Capabilities, Egress });
+  await asRoot('PUT /v1/namespace/shop', { Name: 'shop', Capabilities, Description: 'not recorded' });
+  await asRoot('DELETE /v1/namespace/shop');
+  assert.deepEqual(
+    search({ namespace: 'shop' }).map(({ Operation, Detail = '' }) => `${Operation}: ${Detail}`),
+    [
+      'namespace.put: sets no internet',
+      'namespace.put: sets enabled driver *, enabled driver raw_exec',
+      'namespace.put: sets outbound grant 10.0.0.9:9099; unsets no internet',
+      'namespace.put: ',
+      'namespace.delete: ',
+    ],
+  );
+});
+
+test('a refused preview of a stop is a refused change', async (t) => {
+  const { ask, token, search } = await audited(t);
+  const { SecretID } = await token('bob', 'none');
+  assert.equal((await ask(SecretID, 'GET /v1/operator/impact?action=stop&job=web')).status, 403);
+  assert.deepEqual(
+    search({ kinds: ['change'], outcome: 'denied' }).map((each) => `${each.Object}: ${each.Detail}`),
+    ['web: preview of stop'],
+  );
+});

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MPL-2.0
-// The holder name in an invited context's certificate, which ties it to an ACL token.
+// Finds the ACL tokens of invited contexts by the holder names in their certificates.
 
+import { parseContextHolder } from '#pki';
 import {
   type AclTokenRow,
   aclBootstrap,
@@ -10,26 +11,18 @@ import {
   type StateReader,
 } from '#state';
 
-const accessorLength = 36;
-const accessorSuffix = /\.[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
-
-/**
- * Returns `<name>.<accessor ID>`, the holder name in the CLI certificate of a user who was invited to the cluster. It
- * ties the certificate to the user's ACL token.
- */
-export const contextHolder = (name: string, accessorId: string): string => `${name}.${accessorId}`;
-
 /** Finds the ACL token that an invited user's CLI certificate names. */
 export const tokenOfContext = (state: StateReader, holder: string): AclTokenRow | undefined =>
-  aclToken(state, holder.slice(-accessorLength));
+  aclToken(state, parseContextHolder(holder)?.accessorId ?? '');
 
 /** Returns the names of the invited contexts, by the accessor IDs of their tokens. */
 export function invitedContexts(state: StateReader): Map<string, string> {
   return new Map(
     state
       .list('pkiHolders', { prefix: 'cli/' })
-      .filter(({ Holder }) => tokenOfContext(state, Holder))
-      .map(({ Holder }) => [Holder.slice(-accessorLength), Holder.slice(0, -accessorLength - 1)]),
+      .flatMap(({ Holder }) => parseContextHolder(Holder) ?? [])
+      .filter(({ accessorId }) => aclToken(state, accessorId))
+      .map(({ accessorId, name }) => [accessorId, name]),
   );
 }
 
@@ -40,7 +33,7 @@ export const isEndedContext = (
   nowMs: number,
 ): boolean =>
   Role === 'cli' &&
-  accessorSuffix.test(Holder) &&
+  parseContextHolder(Holder) !== undefined &&
   aclBootstrap(state) !== undefined &&
   !hasLiveContextToken(state, Holder, nowMs);
 

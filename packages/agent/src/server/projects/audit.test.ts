@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { make, Project_Scale, SentinelPolicy } from '@serai/api';
+import { make, Project_Control, Project_Scale, SentinelPolicy } from '@serai/api';
 import { matcher, type SearchCriteria } from '#audit';
 import { RecordedEvidence, TestCluster, TestProject, VirtualClock } from '#testing';
 
@@ -34,6 +34,19 @@ test('a release that fails after it was accepted is audited as failed, under bot
     'project.environment shop: ',
   ]);
   assert.equal(serverEvidence.events.at(-1)?.AccessorID, 'server');
+});
+
+test('a stop says that it is one, and of which services', async (t) => {
+  const clock = new VirtualClock();
+  const serverEvidence = new RecordedEvidence(clock);
+  const cluster = await TestCluster.start(t, { clock, dependencies: { serverEvidence } });
+  await (await new TestProject(cluster).addNode()).release('one');
+  await cluster.call(Project_Control, { JobID: 'shop', Action: 'stop', Services: ['web'] });
+  const events = serverEvidence.events.filter(matcher({ operation: 'project.control' }));
+  assert.deepEqual(
+    events.map(({ Detail }) => Detail),
+    ['stop; services web'],
+  );
 });
 
 test('a change that a policy refuses after it was accepted is a denial that names the policy', async (t) => {

@@ -15,6 +15,8 @@ import {
   Node_Remove,
   Node_UpdateDrain,
   Node_UpdateEligibility,
+  Overview_Impact,
+  Project_Control,
   Project_Env,
   type ReplyOf,
   type RequestOf,
@@ -35,6 +37,7 @@ import {
   sentence,
   stringsAt,
 } from './describer.ts';
+import { namespaceDescribers } from './namespaces.ts';
 
 /** The request fields that identify an object. The first that is set counts. */
 const objectFields = [
@@ -42,6 +45,7 @@ const objectFields = [
   ...['AccessorID', 'AccessorIDs', 'Tokens.AccessorID', 'Policies.Name', 'ACLRoles.Name', 'ACLRoleIDs'],
   ...['AuthMethods.Name', 'AuthMethodName', 'ACLBindingRules.ID', 'ACLBindingRuleIDs', 'Namespaces.Name'],
   ...['Namespaces', 'NodePools.Name', 'Quotas.Name', 'Volume.Name', 'Volumes.ID', 'VolumeID', 'VolumeIDs'],
+  ...['Restore.VolumeID', 'Move.VolumeID'],
   ...['Var.Path', 'Pair.Key', 'Key', 'Name', 'Names', 'Label', 'Path', 'TokenID', 'Serial', 'Holder'],
 ].map((path) => path.split('.'));
 
@@ -67,6 +71,7 @@ function transactionSubject({
 
 const describers: ReadonlyMap<string, Describer> = new Map([
   ...accessDescribers,
+  ...namespaceDescribers,
   describer(Txn_Apply, transactionSubject),
   // Its steps have events of their own, and a Git source applies every minute.
   describer(Apply_Run, ({ args, reply }) => ({ object: args.Apply.Source, ...(reply && { kind: 'read' }) })),
@@ -106,6 +111,10 @@ const describers: ReadonlyMap<string, Describer> = new Map([
     objectName: projectVariablePath(args.JobID),
     detail: sentence(named('sets', Object.keys(args.Items ?? {})), named('unsets', args.Unset)),
   })),
+  describer(Project_Control, ({ args }) => ({
+    detail: sentence(args.Action, named('services', args.Services)),
+  })),
+  describer(Overview_Impact, ({ args }) => ({ detail: `preview of ${args.Action.slice(0, 64)}` })),
   describer(Allocations_Exec, ({ args: { Cmd, Container, Action, Port, Task } }) => ({
     program: Action || (Container?.Cmd ?? Cmd)?.[0],
     detail: sentence(
@@ -153,11 +162,13 @@ export function subjectOf(method: string, facts: Facts<unknown, unknown>): Subje
     .map((path) => stringsAt(args, path))
     .find((ids) => ids.length > 0)
     ?.join(' ');
+  const volume = before.hostVolume(object ?? '');
   const own = ownSubject(method, facts);
   return {
     ...(namespace && { namespace }),
     ...(ofJob && { namespace: ofJob.Namespace, job: ofJob.JobID }),
     ...(object === nodeId && { objectName: before.node(nodeId)?.Name }),
+    ...(volume && { objectName: volume.Name }),
     ...((args as { readonly Purge?: unknown }).Purge === true && { purge: true }),
     ...own,
     object: own.object || object || '',

@@ -4,7 +4,7 @@
 
 import { type ContextGrant, Join_Claim, Join_Rejoin, zeroTime } from '@serai/api';
 import { AppError, matchesGlob, Secret } from '#base';
-import { joinSecretHash, joinSecretMatches, requestedKey, spkiId, verifyKeyProof } from '#pki';
+import { contextHolder, joinSecretHash, joinSecretMatches, requestedKey, spkiId, verifyKeyProof } from '#pki';
 import type { RpcContext } from '#rpc';
 import {
   admitIngressNode,
@@ -23,7 +23,7 @@ import { type Args, type Endpoint, endpoint, type Reply } from '../../core/endpo
 import { noAltNames } from '../alt-names.ts';
 import type { PkiContext } from '../context.ts';
 import { contextToken } from '../context-grant.ts';
-import { contextHolder, hasLiveContextToken, tokenOfContext } from '../context-holder.ts';
+import { hasLiveContextToken, tokenOfContext } from '../context-holder.ts';
 import { requirePki } from './require-pki.ts';
 
 /** A node id, or a server id. */

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: MPL-2.0
 // Converts a Compose service's configs and secrets. Pure.
 
+import type { Template } from '@serai/api';
 import { AppError } from '#base';
-import { isGitSource } from '#model';
+import { isGitSource, readsBinaryItem, templateOfItem } from '#model';
 import type { LocalFile } from '../read/file-access.ts';
 import {
   type ComposeMount,
@@ -18,6 +19,7 @@ import { isDataOnThisNode } from './bind-sources.ts';
 import { addBind, addCopy } from './binds.ts';
 import { earlierSourceOf, type ServiceContext } from './service-context.ts';
 import {
+  decodedItem,
   type FileTarget,
   type Mounts,
   mountItem,
@@ -96,6 +98,34 @@ export function addConfig(name: string, target: FileTarget, mounts: Mounts): voi
   mountItem(secrets.add('configs', name, { value: text }), target, mounts);
 }
 
+/** Returns the template with which a service has mounted an item so far, preferring the service that is being converted. */
+function releasedTemplate(key: string, { earlier, serviceName }: ServiceContext): Template | undefined {
+  const services = [earlier?.get(serviceName), ...(earlier?.values() ?? [])];
+  return services.flatMap((service) => templateOfItem(service?.task, key) ?? [])[0];
+}
+
+/** Mounts a secret whose value only the cluster has. If it was released as a binary file, that value is in base64. */
+function mountStoredSecret(key: string, target: FileTarget, mounts: Mounts): void {
+  const isBinary = readsBinaryItem(releasedTemplate(key, mounts.context)?.EmbeddedTmpl ?? '');
+  mountItem(isBinary ? decodedItem(key) : key, target, mounts);
+}
+
+/** Mounts a secret whose file this checkout lacks as it was released, with its owner and mode. False if it never was. */
+function keepReleasedSecret(
+  { name, path }: { readonly name: string; readonly path: string },
+  target: FileTarget,
+  mounts: Mounts,
+): boolean {
+  const { secrets, remark } = mounts.context;
+  const key = secrets.add('secrets', name, { variable: name });
+  const released = releasedTemplate(key, mounts.context);
+  if (!released) return false;
+  remark(`${path} does not exist, so the secret ${name} keeps the value that the cluster stores`);
+  const options = { mode: released.Perms, uid: released.Uid, gid: released.Gid };
+  mountStoredSecret(key, { ...target, options }, mounts);
+  return true;
+}
+
 /** Mounts a top-level secret. */
 export function addSecret(name: string, target: FileTarget, mounts: Mounts): void {
   const { file, localFile, absolute, variable, secrets, pushed } = mounts.context;
@@ -109,14 +139,13 @@ export function addSecret(name: string, target: FileTarget, mounts: Mounts): voi
         `the secret "${name}" needs a "file", an "environment" or "external: true"`,
       );
     const value = variable(from);
-    const key =
-      value === undefined
-        ? suppliedItem('secrets', name, from, mounts.context)
-        : secrets.add('secrets', name, { value });
-    mountItem(key, target, mounts);
+    if (value === undefined)
+      mountStoredSecret(suppliedItem('secrets', name, from, mounts.context), target, mounts);
+    else mountItem(secrets.add('secrets', name, { value }), target, mounts);
     return;
   }
   const found = localFile(path);
+  if (!found && pushed && keepReleasedSecret({ name, path }, target, mounts)) return;
   if (!found && isGitSource(mounts.context.checkout))
     throw new AppError(
       'invalid',

@@ -115,15 +115,15 @@ export function secretPermissions(found: LocalFile, path: string, { context, use
   return isChosen && (!isUnchanged || context.isRecreated?.(serviceName)) ? permissionsOf(found) : {};
 }
 
+/** Returns what a template reads for an item that is stored in base64. */
+export const decodedItem = (key: string): string => `${key}.Value | base64Decode`;
+
 /** Mounts a local file from the item that `add` stores. A variable holds only text, so other content is in base64. */
 export function mountSecretFile(
   found: LocalFile & { readonly bytes: Buffer },
   { add, target }: { readonly add: (value: string) => string; readonly target: string },
   mounts: Mounts,
 ): void {
-  const key =
-    found.text === undefined
-      ? `${add(found.bytes.toString('base64'))}.Value | base64Decode`
-      : add(found.text);
+  const key = found.text === undefined ? decodedItem(add(found.bytes.toString('base64'))) : add(found.text);
   mountItem(key, { path: target, options: secretPermissions(found, target, mounts) }, mounts);
 }

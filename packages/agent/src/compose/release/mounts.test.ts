@@ -74,6 +74,28 @@ test('a binary secret goes into the variable, and one that does not fit is rejec
   assert.equal(plan({ secrets: ['small'] }, older).items.size, 1);
 });
 
+test('a secret whose file this checkout lacks stays as it was released, and so does its encoding', () => {
+  const web = { user: '1000', secrets: ['small'] };
+  const { job, items } = plan(web);
+  const released = { job, variable: { Items: Object.fromEntries(items) } };
+  const declaring = (small: object, inspection: object = released): ReleasePlan => {
+    const services = { web: { image: 'a:1', restart: 'always', ...web } };
+    const text = JSON.stringify({ name: 'shop', services, secrets: { small } });
+    return plan(web, { ...inspection, source: { text, files } });
+  };
+
+  const kept = declaring({ file: './gone' });
+  assert.deepEqual([tasksOf(kept.job)[0]?.Templates, kept.items.size], [tasksOf(job)[0]?.Templates, 0]);
+  assert.match(
+    notes(kept),
+    /\.\/gone does not exist, so the secret small keeps the value that the cluster stores/,
+  );
+  assert.throws(() => declaring({ file: './gone' }, {}), /is in \.\/gone, which does not exist/);
+
+  for (const small of [{ external: true }, { environment: 'UNSET' }])
+    assert.match(JSON.stringify(tasksOf(declaring(small).job)), /small\.Value \| base64Decode/);
+});
+
 test('the readers of a writable directory share its volume, and a writable configuration does not stop its service first', () => {
   const { job } = plan(
     { volumes: ['./data:/data'] },

@@ -75,12 +75,22 @@ function itemsReadByTemplates(job: Job): ItemUse[] {
             name: unversionedKey(key),
             key,
             variable,
-            ...(line.includes('| base64Decode') && { isBinary: true as const }),
+            ...(readsBinaryItem(line) && { isBinary: true as const }),
           }));
         }),
       ),
   );
 }
+
+/** Returns the template with which a task mounts an item as a file, given the item's name without a version. */
+export const templateOfItem = (task: Task | undefined, name: string): Template | undefined =>
+  task?.Templates?.find(
+    ({ Envvars, EmbeddedTmpl }) =>
+      !Envvars && EmbeddedTmpl.match(itemPattern)?.map(unversionedKey).includes(name),
+  );
+
+/** Whether a template's text reads an item that is stored in base64. */
+export const readsBinaryItem = (text: string): boolean => text.includes('| base64Decode');
 
 /** Maps each variable item that a job reads to the versioned key of its value, such as `web__TOKEN__v2`. */
 export const bindingsOf = (job: Job | undefined): Map<string, string> =>

@@ -17,13 +17,12 @@ export const tokenOfContext = (state: StateReader, holder: string): AclTokenRow 
 
 /** Returns the names of the invited contexts, by the accessor IDs of their tokens. */
 export function invitedContexts(state: StateReader): Map<string, string> {
-  return new Map(
-    state
-      .list('pkiHolders', { prefix: 'cli/' })
-      .flatMap(({ Holder }) => parseContextHolder(Holder) ?? [])
-      .filter(({ accessorId }) => aclToken(state, accessorId))
-      .map(({ accessorId, name }) => [accessorId, name]),
-  );
+  const names = new Map<string, string>();
+  for (const { Holder } of state.list('pkiHolders', { prefix: 'cli/' })) {
+    const invited = parseContextHolder(Holder);
+    if (invited && aclToken(state, invited.accessorId)) names.set(invited.accessorId, invited.name);
+  }
+  return names;
 }
 
 /** Whether a holder is an invited context that can't renew, because its token is gone. Without ACLs, none has a token. */

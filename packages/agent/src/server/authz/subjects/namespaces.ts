@@ -31,7 +31,9 @@ function settingsOf(namespace: Namespace | undefined): ReadonlySet<string> {
 }
 
 /** Files an event under the namespace that it changes. One call for several, which only RPC clients make, is under `*`. */
-const changing = (names: readonly string[]): Subject => ({ namespace: names.length > 1 ? '*' : names[0] });
+const changing = ([first, ...others]: readonly string[]): Subject => ({
+  namespace: first && others.length === 0 ? first : '*',
+});
 
 export const namespaceDescribers: readonly (readonly [string, Describer])[] = [
   describer(Namespace_UpsertNamespaces, ({ args, before, after }) => {

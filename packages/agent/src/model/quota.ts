@@ -3,7 +3,7 @@
 
 import type { Allocation, QuotaLimit, QuotaSpec } from '@serai/api';
 import { findTaskGroup, isTerminal } from './alloc.ts';
-import { allocResourcesTotal, type ComparableResources } from './resources.ts';
+import { allocResourcesTotal, type ComparableResources, unlimitedMemoryMb } from './resources.ts';
 import { maxDescriptionLength } from './validate/namespaces-and-pools.ts';
 
 /** The fields of an allocation that determine what it counts against a quota. */
@@ -95,6 +95,8 @@ export function quotaExhausted(limit: QuotaLimit, used: QuotaUsage, more: QuotaU
     const allowed = Math.max(0, limitOf(limit));
     const needed = used[key] + more[key];
     if (more[key] <= 0 || limitOf(limit) === 0 || needed <= allowed) return [];
+    if (key === 'memoryMaxMb' && needed >= unlimitedMemoryMb)
+      return [`${name} exhausted (a task without a memory limit exceeds the ${allowed} limit)`];
     return [`${name} exhausted (${needed} needed > ${allowed} limit)`];
   });
 }

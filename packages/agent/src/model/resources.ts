@@ -73,7 +73,7 @@ export function lifecyclePhase(lifecycle: Task['Lifecycle'] | undefined): Phase 
 /** The value of `memory_max` that removes a task's hard memory limit. */
 export const noMemoryLimit = -1;
 /** What a task without a hard memory limit counts as, in MiB: more than any quota's `memory_max` allows. */
-const unlimitedMemoryMb = 2 ** 32;
+export const unlimitedMemoryMb = 2 ** 32;
 
 function taskResources(task: AllocatedTaskResources): ComparableResources {
   return {

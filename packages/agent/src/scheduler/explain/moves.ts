@@ -60,6 +60,8 @@ export function* simulateMoves({
       ...(!preempts && { preempts: false }),
     });
     for (const [row, alloc] of placed) placer.proposal.place(row, alloc);
+    // Those that have moved must not count toward their quota twice.
+    for (const { alloc, to } of moves) if (to) placer.proposal.stop(alloc);
     for (const alloc of ofJob) placer.proposal.stop(alloc);
     const full = new Map<string, CapacityReport>();
     for (const alloc of ofJob) moves.push(moveOf(alloc, { placer, state: view, jobAllocs, full }));

@@ -10,6 +10,8 @@ import {
   make,
   Namespace,
   Namespace_UpsertNamespaces,
+  Overview_Attention,
+  Overview_Impact,
   Quota_DeleteQuotaSpecs,
   Quota_GetQuotaSpec,
   Quota_GetQuotaUsage,
@@ -197,4 +199,31 @@ test('invalid quota operations are rejected with the reason', async (t) => {
   await cluster.call(Namespace_UpsertNamespaces, { Namespaces: [make(Namespace, { Name: 'dev' })] });
   await remove();
   assert.equal((await cluster.call(Quota_GetQuotaSpec, { Name: 'small' })).Quota, null);
+});
+
+test('a drain preview counts each moved job once toward their quota', async (t) => {
+  const cluster = await under(t, { MemoryMB: 200 });
+  for (const id of ['one', 'two']) await cluster.run(job(id, 1));
+  const NodeID = cluster.live('one')[0]?.NodeID ?? '';
+  const { Impact } = await cluster.call(Overview_Impact, { Action: 'drain', NodeID });
+  assert.deepEqual(
+    Impact?.Allocations?.map(({ Fate }) => Fate),
+    ['moves', 'moves'],
+  );
+});
+
+test('the advice for a job that exceeds its quota is about the quota, and names a missing memory limit', async (t) => {
+  const cluster = await under(t, { MemoryMaxMB: 256 });
+  await cluster.server.context.writes.write('test', (tx) =>
+    tx.put('schedulerConfig', { ...tx.schedulerConfig(), MemoryOversubscriptionEnabled: true }),
+  );
+  const Tasks = [mockTask({ Resources: make(Resources, { CPU: 100, MemoryMB: 100, MemoryMaxMB: -1 }) })];
+  await cluster.run(job('web', 1, { TaskGroups: [mockTaskGroup({ Count: 1, Networks: null, Tasks })] }));
+  const { Attention } = await cluster.call(Overview_Attention, { Namespace: '*' });
+  const issue = Attention?.Items?.find(({ ID }) => ID === 'web');
+  assert.match(
+    issue?.Why ?? '',
+    /memory_max exhausted \(a task without a memory limit exceeds the 256 limit\)/,
+  );
+  assert.match(issue?.Next ?? '', /raise the quota/);
 });

@@ -64,7 +64,7 @@ Copies a file or directory to or from a running service, whose path is written a
 "/." means the content of a directory, and "-" is a tar archive on standard input or output. The image needs sh and tar.
 
 Root writes the files. If it can't, the service's own user does, except from standard input or with -archive.
-What is not copied into a volume is lost when the service restarts.`,
+What is not copied into a volume is lost when the container is replaced.`,
   flags: {
     ...composeGlobalFlags,
     index: { kind: 'int', help: 'Replica to use, counted from 1. Default: from the first, and to all.' },

@@ -43,11 +43,11 @@ A destination is an IP address, a network, "private" or "nodes", with optional p
 nodes:80,8000-8100 or [fd00::/8]:53. A change applies to new connections within seconds, restarts nothing, and needs a
 management token.`,
   flags: {
-    allow: { kind: 'list', hint: 'destination', help: 'Allow a destination. Can be repeated.' },
+    allow: { kind: 'list', hint: 'destination', help: 'Allow a destination.' },
     revoke: {
       kind: 'list',
       hint: 'destination',
-      help: 'Remove a grant, as this command shows it. Can be repeated.',
+      help: 'Remove a grant, as this command shows it.',
     },
     internet: {
       kind: 'bool',

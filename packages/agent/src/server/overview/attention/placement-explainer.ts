@@ -65,6 +65,11 @@ export class PlacementExplainer {
     const room = runToCompletion(explainCapacity({ state, deps, job, group, most: 0 }));
     this.#fleet.rest();
     if (room.waitingFor) return { why: room.waitingFor.Message, next: `check job ${room.waitingFor.JobID}` };
+    if (room.quota.length > 0)
+      return {
+        why: explainPlacementFailure(room),
+        next: 'request less, stop another job, or have an operator raise the quota',
+      };
     const advice = dataAdvice({ state, job, group }, room, showsNodes);
     if (advice) return advice;
     const [way] = room.ways;

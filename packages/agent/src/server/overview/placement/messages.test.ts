@@ -11,6 +11,6 @@ test('a missing or unusable host volume is not described as a constraint to remo
   for (const text of [missingVolumes, 'volume data belongs to another namespace', 'volume data has a writer'])
     assert.equal(
       describePlacementFix({ kind: 'constraint', text, nodes: 1, node }, true),
-      'provide a compatible host volume: it fits on m1. A new volume is empty, so if a node with its data is down, bring that back instead',
+      'provide a compatible host volume: it fits on m1. A new volume is empty: to keep the data, move its volume there, or bring its node back if that is down',
     );
 });

@@ -105,7 +105,7 @@ export function describePlacementFix(way: PlacementRemedy, named: boolean): stri
     default:
       if (isVaultConstraintText(text)) return vaultConstraintAdvice;
       if (text === missingVolumes || isVolumeText(text))
-        return `provide a compatible host volume: it fits ${it}. A new volume is empty, so if a node with its data is down, bring that back instead`;
+        return `provide a compatible host volume: it fits ${it}. A new volume is empty: to keep the data, move its volume there, or bring its node back if that is down`;
       return `without \`${text}\` it fits ${it}`;
   }
 }

@@ -180,6 +180,17 @@ test('a queue that is due again after each failure does not starve lower priorit
   assert.deepEqual(unblocked.toSorted(), ['a1', 'low']);
 });
 
+test('jobs that take turns at failing do not starve a lower priority', () => {
+  const { blocked, unblocked } = tracker();
+  const waiting = (ID: string, Priority: number) =>
+    evaluation({ ID, JobID: ID, Priority, SnapshotIndex: 11 });
+  for (const each of [waiting('one', 50), waiting('two', 50), waiting('low', 40)]) blocked.block(each);
+  blocked.unblock('any', 12);
+  assert.deepEqual(unblocked.splice(0), ['one', 'two']);
+  for (const id of ['one', 'two']) blocked.block(waiting(id, 50));
+  assert.deepEqual(unblocked, ['one', 'two', 'low']);
+});
+
 test('a retry without an outcome holds up lower priorities only until the periodic check', () => {
   const { blocked, unblocked } = queues();
   blocked.unblockConflicts();

@@ -89,7 +89,8 @@ export class BlockedEvals {
       this.#due.delete(queue);
     }
     if (this.#missedUnblock(evaluation)) this.#due.add(queue);
-    this.#wake(hasFailed ? queue : undefined);
+    if (hasFailed) queue.isRepeating = this.#due.has(queue);
+    this.#wake();
   }
 
   /** Unblocks the evaluations that wait for a node class that gained capacity at this index. */
@@ -139,7 +140,7 @@ export class BlockedEvals {
   unblockConflicts(): void {
     if (!this.#enabled) return;
     this.#release((evaluation) => evaluation.TriggeredBy === conflictTrigger);
-    this.#wake('all');
+    this.#wake({ ignoresPriority: true });
   }
 
   /** Drops an evaluation that is no longer blocked. If it was retried, its queue continues. */
@@ -196,10 +197,10 @@ export class BlockedEvals {
   }
 
   /**
-   * Retries the fronts of the due queues. Lower priorities wait for the outcomes, except behind a queue that is
-   * `yielding`: one that is due again after each failure would starve them.
+   * Retries the fronts of the due queues. Lower priorities wait for the outcomes, except behind a queue that is repeating:
+   * one that is due again after each failure would starve them.
    */
-  #wake(yielding?: WaitQueue | 'all'): void {
+  #wake({ ignoresPriority = false } = {}): void {
     const released: Evaluation[] = [];
     let leastPriority = Number.NEGATIVE_INFINITY;
     for (const queue of [...this.#due].sort((a, b) => b.latest.Priority - a.latest.Priority)) {
@@ -209,7 +210,7 @@ export class BlockedEvals {
         this.#retrying.set(evaluation.ID, queue);
         released.push(evaluation);
       }
-      if (yielding !== queue && yielding !== 'all') leastPriority = queue.latest.Priority;
+      if (!queue.isRepeating && !ignoresPriority) leastPriority = queue.latest.Priority;
     }
     if (released.length > 0) this.#onUnblock(released);
   }
@@ -220,6 +221,7 @@ export class BlockedEvals {
     this.#retrying.delete(evalId);
     if (!queue?.retrying.delete(evalId)) return undefined;
     queue.successes += 1;
+    queue.isRepeating = false;
     this.#dropIfIdle(queue);
     return queue;
   }

@@ -48,6 +48,8 @@ export class WaitQueue {
   latest: Evaluation;
   /** The retries that have succeeded since the last one failed. */
   successes = 0;
+  /** Whether it is tried again right after a failure, for capacity that was freed meanwhile. */
+  isRepeating = false;
   readonly #waiting: Evaluation[] = [];
 
   constructor(key: string, first: Evaluation) {

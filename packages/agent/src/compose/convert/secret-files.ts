@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: MPL-2.0
 // Converts a Compose service's configs and secrets. Pure.
 
-import type { Template } from '@serai/api';
 import { AppError } from '#base';
-import { isGitSource, readsBinaryItem, templateOfItem } from '#model';
+import { isGitSource, mountsBinaryItem } from '#model';
 import type { LocalFile } from '../read/file-access.ts';
 import {
   type ComposeMount,
@@ -98,32 +97,21 @@ export function addConfig(name: string, target: FileTarget, mounts: Mounts): voi
   mountItem(secrets.add('configs', name, { value: text }), target, mounts);
 }
 
-/** Returns the template with which a service has mounted an item so far, preferring the service that is being converted. */
-function releasedTemplate(key: string, { earlier, serviceName }: ServiceContext): Template | undefined {
-  const services = [earlier?.get(serviceName), ...(earlier?.values() ?? [])];
-  return services.flatMap((service) => templateOfItem(service?.task, key) ?? [])[0];
-}
-
-/** Mounts a secret whose value only the cluster has. If it was released as a binary file, that value is in base64. */
-function mountStoredSecret(key: string, target: FileTarget, mounts: Mounts): void {
-  const isBinary = readsBinaryItem(releasedTemplate(key, mounts.context)?.EmbeddedTmpl ?? '');
+/**
+ * Mounts a secret whose value only the cluster has. If it was released from a binary file, that value is in base64.
+ * `variable` is its `environment`, or '' for an external one.
+ */
+function mountStoredSecret(name: string, variable: string, target: FileTarget, mounts: Mounts): void {
+  const { earlier = new Map<string, never>(), remark } = mounts.context;
+  const key = suppliedItem('secrets', name, variable, mounts.context);
+  const isBinary = earlier.values().some(({ task }) => mountsBinaryItem(task, key));
+  if (isBinary && variable !== '')
+    throw new AppError(
+      'invalid',
+      `the secret "${name}" is binary, which the variable ${variable} can't hold: keep its "file", or use the stored value with "external: true"`,
+    );
+  if (isBinary) remark(`the secret ${name} is binary, so its item ${key} must stay in base64`);
   mountItem(isBinary ? decodedItem(key) : key, target, mounts);
-}
-
-/** Mounts a secret whose file this checkout lacks as it was released, with its owner and mode. False if it never was. */
-function keepReleasedSecret(
-  { name, path }: { readonly name: string; readonly path: string },
-  target: FileTarget,
-  mounts: Mounts,
-): boolean {
-  const { secrets, remark } = mounts.context;
-  const key = secrets.add('secrets', name, { variable: name });
-  const released = releasedTemplate(key, mounts.context);
-  if (!released) return false;
-  remark(`${path} does not exist, so the secret ${name} keeps the value that the cluster stores`);
-  const options = { mode: released.Perms, uid: released.Uid, gid: released.Gid };
-  mountStoredSecret(key, { ...target, options }, mounts);
-  return true;
 }
 
 /** Mounts a top-level secret. */
@@ -139,20 +127,21 @@ export function addSecret(name: string, target: FileTarget, mounts: Mounts): voi
         `the secret "${name}" needs a "file", an "environment" or "external: true"`,
       );
     const value = variable(from);
-    if (value === undefined)
-      mountStoredSecret(suppliedItem('secrets', name, from, mounts.context), target, mounts);
+    if (value === undefined) mountStoredSecret(name, from, target, mounts);
     else mountItem(secrets.add('secrets', name, { value }), target, mounts);
     return;
   }
   const found = localFile(path);
-  if (!found && pushed && keepReleasedSecret({ name, path }, target, mounts)) return;
   if (!found && isGitSource(mounts.context.checkout))
     throw new AppError(
       'invalid',
       `the secret "${name}" is in ${path}, which the repository lacks. To keep it out of Git, replace its "file" with "environment: NAME", and store its value with "serai compose env set"`,
     );
   if (pushed && !found)
-    throw new AppError('invalid', `the secret "${name}" is in ${path}, which does not exist`);
+    throw new AppError(
+      'invalid',
+      `the secret "${name}" is in ${path}, which does not exist: create it, or use a value that the cluster stores with "external: true"`,
+    );
   if (found && found.text === undefined) {
     addBinarySecret({ name, path, found }, target, mounts);
     return;

@@ -74,26 +74,21 @@ test('a binary secret goes into the variable, and one that does not fit is rejec
   assert.equal(plan({ secrets: ['small'] }, older).items.size, 1);
 });
 
-test('a secret whose file this checkout lacks stays as it was released, and so does its encoding', () => {
+test('a binary secret that no longer comes from a file never turns into its base64 text', () => {
   const web = { user: '1000', secrets: ['small'] };
   const { job, items } = plan(web);
   const released = { job, variable: { Items: Object.fromEntries(items) } };
-  const declaring = (small: object, inspection: object = released): ReleasePlan => {
+  const declaring = (small: object): ReleasePlan => {
     const services = { web: { image: 'a:1', restart: 'always', ...web } };
     const text = JSON.stringify({ name: 'shop', services, secrets: { small } });
-    return plan(web, { ...inspection, source: { text, files } });
+    return plan(web, { ...released, source: { text, files } });
   };
 
-  const kept = declaring({ file: './gone' });
-  assert.deepEqual([tasksOf(kept.job)[0]?.Templates, kept.items.size], [tasksOf(job)[0]?.Templates, 0]);
-  assert.match(
-    notes(kept),
-    /\.\/gone does not exist, so the secret small keeps the value that the cluster stores/,
-  );
-  assert.throws(() => declaring({ file: './gone' }, {}), /is in \.\/gone, which does not exist/);
-
-  for (const small of [{ external: true }, { environment: 'UNSET' }])
-    assert.match(JSON.stringify(tasksOf(declaring(small).job)), /small\.Value \| base64Decode/);
+  assert.throws(() => declaring({ file: './gone' }), /does not exist: .*"external: true"/);
+  assert.throws(() => declaring({ environment: 'UNSET' }), /is binary, which the variable UNSET can't hold/);
+  const external = declaring({ external: true });
+  assert.match(JSON.stringify(tasksOf(external.job)), /small\.Value \| base64Decode/);
+  assert.match(notes(external), /must stay in base64/);
 });
 
 test('the readers of a writable directory share its volume, and a writable configuration does not stop its service first', () => {

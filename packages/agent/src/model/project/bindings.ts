@@ -26,6 +26,7 @@ export const mountedFileItemPrefix = 'file';
 export const isMountedFileItem = (key: string): boolean => key.includes(`__${mountedFileItemPrefix}_`);
 
 const itemPattern = /(?<=\{\{ \.)\w+/g;
+const readsBinaryItem = (template: string): boolean => template.includes('| base64Decode');
 
 /** Whether a template reads the project's variable in the converter's form: one `with nomadVar` block around everything. */
 const isGeneratedTemplate = (job: Job, { EmbeddedTmpl: text }: Template): boolean =>
@@ -82,15 +83,12 @@ function itemsReadByTemplates(job: Job): ItemUse[] {
   );
 }
 
-/** Returns the template with which a task mounts an item as a file, given the item's name without a version. */
-export const templateOfItem = (task: Task | undefined, name: string): Template | undefined =>
-  task?.Templates?.find(
-    ({ Envvars, EmbeddedTmpl }) =>
-      !Envvars && EmbeddedTmpl.match(itemPattern)?.map(unversionedKey).includes(name),
+/** Whether a task mounts an item that is stored in base64, given the item's name without a version. */
+export const mountsBinaryItem = (task: Task | undefined, name: string): boolean =>
+  (task?.Templates ?? []).some(
+    ({ EmbeddedTmpl: text }) =>
+      readsBinaryItem(text) && text.match(itemPattern)?.map(unversionedKey).includes(name),
   );
-
-/** Whether a template's text reads an item that is stored in base64. */
-export const readsBinaryItem = (text: string): boolean => text.includes('| base64Decode');
 
 /** Maps each variable item that a job reads to the versioned key of its value, such as `web__TOKEN__v2`. */
 export const bindingsOf = (job: Job | undefined): Map<string, string> =>

@@ -28,7 +28,6 @@ const maxSeconds: Readonly<Record<string, number>> = {
   'dispatch-queue': 5_400,
   'many-services': 2_400,
   backup: 1_800,
-  'cli-start': 600,
   projects: 600,
   'audit-search': 1_800,
   websockets: 600,
@@ -44,7 +43,6 @@ const selfIsolated = [
   'dispatch-queue',
   'many-services',
   'backup',
-  'cli-start',
   'cluster-network',
 ];
 /** A result counts as measured under load if other processes used more than this many cores on average. */

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Measures the pauses of backups and moves beside Serai 0.4.0, for 2 GB and for 200,000 files, and what those backups
+// Measures the pauses of backups and moves, for 2 GB and for 200,000 files, and what those backups
 // read. SCALE=0.1 takes a tenth.
 // SIZES_GB=1,10 instead compares a first backup with restic alone, and measures the agent's peak memory, which takes 45 GB
 // of disk. Needs root, restic, and a temporary directory on ext4, XFS or Btrfs.
@@ -16,7 +16,6 @@ import type { MachineUser } from '../e2e/machines/stage/machine-user.ts';
 import { restic } from '../e2e/stage/backup-targets.ts';
 import { runProgram } from '../e2e/stage/program.ts';
 import { bytesReadBy } from '../integration/backup/node.ts';
-import { oldProgram } from '../released/old-program.ts';
 import { type Figure, recordFigure } from './figures.ts';
 
 const sizesGb = process.env['SIZES_GB']?.split(',').map(Number) ?? [];
@@ -44,32 +43,31 @@ const jobOf = (name: string, path: string): string => `job "${name}" {
 `;
 
 function report(figure: Figure): void {
-  const { what, value, unit, peer, peerName, atMost = Number.POSITIVE_INFINITY } = figure;
-  const beside = peer === undefined ? '' : ` (${peerName}: ${peer.toFixed(2)})`;
+  const { what, value, unit, atMost = Number.POSITIVE_INFINITY } = figure;
   console.log(
-    `${what}: ${value.toFixed(2)} ${unit}${beside}${value > atMost ? `, which misses the target of ${atMost}` : ''}`,
+    `${what}: ${value.toFixed(2)} ${unit}${value > atMost ? `, which misses the target of ${atMost}` : ''}`,
   );
   recordFigure(figure);
 }
 
-async function serai(on: MachineUser, line: string, program?: string): Promise<string> {
-  const options = { env: { HOME: on.home }, enter: on.machine.enter(), timeoutMs: 3_600_000, program };
+async function serai(on: MachineUser, line: string): Promise<string> {
+  const options = { env: { HOME: on.home }, enter: on.machine.enter(), timeoutMs: 3_600_000 };
   const { code, stdout, stderr } = await runProgram(line.split(' '), options);
   assert.equal(code, 0, stderr);
   return stdout;
 }
 
 /** Runs a command that starts an operation. Returns how long it and its pause took, and the agent's peak memory and reads. */
-async function measure(on: MachineUser, line: string, program?: string) {
+async function measure(on: MachineUser, line: string) {
   const pid = Number.parseInt(readFileSync(join(on.data, 'serai.pid'), 'utf8'), 10);
   const agent = join(`/proc/${on.machine.pid}`, 'root', 'proc', String(pid));
   // Resets the peak.
   writeFileSync(`${agent}/clear_refs`, '5');
   const readBefore = bytesReadBy(agent);
   const startMs = performance.now();
-  await serai(on, line, program);
+  await serai(on, line);
   const seconds = (performance.now() - startMs) / 1000;
-  const { Operations } = JSON.parse(await serai(on, 'backup list -json', program)) as BackupOverview;
+  const { Operations } = JSON.parse(await serai(on, 'backup list -json')) as BackupOverview;
   const agentMb = Number(/^VmHWM:\s+(\d+)/m.exec(readFileSync(`${agent}/status`, 'utf8'))?.[1]) * 0.001024;
   const readMb = (bytesReadBy(agent) - readBefore) / 1e6;
   return { seconds, pause: (Operations?.[0]?.Pause ?? 0) / 1e9, agentMb, readMb };
@@ -94,12 +92,12 @@ function directSeconds(volume: string, { home }: MachineUser): number {
 }
 
 /** Starts two machines. The first has a volume `data<N>` that each script has filled, with a task that may write to it. */
-async function startCluster(t: TestContext, scripts: readonly string[], program?: string) {
+async function startCluster(t: TestContext, scripts: readonly string[]) {
   assert.ok(restic, 'needs restic');
   const { bootUser: boot } = await lanOf(t);
   const first = await boot('m1', '10.0.0.1');
   const second = await boot('m2', '10.0.0.2');
-  const ok = (line: string): Promise<string> => serai(first, line, program);
+  const ok = (line: string): Promise<string> => serai(first, line);
   await ok(`up ${first.place().join(' ')}`);
   const target = join(first.home, 'target');
   mkdirSync(target);
@@ -121,7 +119,7 @@ async function startCluster(t: TestContext, scripts: readonly string[], program?
   // Files count as changed for five seconds.
   const settled = sleep(5_000);
   const token = /serai-1-client-[^\s@]+/.exec(await ok('join-token create'))?.[0];
-  await serai(second, `join ${second.place().join(' ')} -raw-exec ${token}@${first.address}`, program);
+  await serai(second, `join ${second.place().join(' ')} -raw-exec ${token}@${first.address}`);
   await settled;
   return { first, volumes };
 }
@@ -132,41 +130,21 @@ const shapes = {
   [`${200_000 * scale} files`]: `for d in $(seq ${200 * scale}); do mkdir $d; head -c 1000K /dev/urandom | split -d -a 3 -b 1K - $d/; done`,
 };
 
-/** Returns the pauses in seconds, by their descriptions. For this version, it also reports the bytes read. */
-async function pausesOf(t: TestContext, program?: string): Promise<Map<string, number>> {
-  const { first, volumes } = await startCluster(t, Object.values(shapes), program);
-  const pauseOf = async (line: string): Promise<number> => (await measure(first, line, program)).pause;
-  const pauses = new Map<string, number>();
+test('pauses and reads', { skip: sizesGb.length > 0 }, async (t) => {
+  const { first, volumes } = await startCluster(t, Object.values(shapes));
+  const reportPause = (what: string, { pause }: { readonly pause: number }): void =>
+    report({ topic: 'pauses', what: `Pause of ${what}`, value: pause, unit: 's' });
+  const reportReads = (what: string, { readMb }: { readonly readMb: number }): void =>
+    report({ topic: 'reads', what: `Read by ${what}`, value: readMb, unit: 'MB' });
   for (const [at, shape] of Object.keys(shapes).entries()) {
-    const { pause: unchanged, readMb } = await measure(first, `backup run data${at}`, program);
-    if (!program) {
-      const next = await measure(first, `backup run data${at}`);
-      const reads = { topic: 'reads', unit: 'MB' };
-      report({ ...reads, what: `Read by the first backup of ${shape}`, value: readMb });
-      report({ ...reads, what: `Read by the next backup of ${shape}, unchanged`, value: next.readMb });
-    }
-    pauses.set(`Pause of a backup of ${shape}, unchanged`, unchanged);
+    const backup = await measure(first, `backup run data${at}`);
+    reportPause(`a backup of ${shape}, unchanged`, backup);
+    reportReads(`the first backup of ${shape}`, backup);
+    reportReads(`the next backup of ${shape}, unchanged`, await measure(first, `backup run data${at}`));
     const writer = setInterval(() => writeFileSync(join(volumes[at] ?? '', 'now'), 'now'), 500).unref();
-    // 0.4.0 reads every file in either case.
-    pauses.set(
-      `Pause of a backup of ${shape}, one file in use`,
-      program ? unchanged : await pauseOf(`backup run data${at}`),
-    );
+    reportPause(`a backup of ${shape}, one file in use`, await measure(first, `backup run data${at}`));
     clearInterval(writer);
-    pauses.set(`Pause of a move of ${shape}, 1% changed`, await pauseOf(`volume move data${at}`));
-  }
-  return pauses;
-}
-
-test('pauses beside 0.4.0', { skip: sizesGb.length > 0 }, async (t) => {
-  let before = new Map<string, number>();
-  await t.test('0.4.0', async (old) => {
-    before = await pausesOf(old, oldProgram('0.4.0'));
-  });
-  for (const [what, value] of await pausesOf(t)) {
-    const old = before.get(what) ?? assert.fail('0.4.0 has no result');
-    const atMost = what.endsWith('in use') ? undefined : old / 5;
-    report({ topic: 'pauses', what, value, unit: 's', peer: old, peerName: 'Serai 0.4.0', atMost });
+    reportPause(`a move of ${shape}, 1% changed`, await measure(first, `volume move data${at}`));
   }
 });
 

@@ -263,7 +263,7 @@ test("a namespace's event is in that namespace, and says which settings have cha
   assert.deepEqual(
     search({ namespace: 'shop' }).map(({ Operation, Detail = '' }) => `${Operation}: ${Detail}`),
     [
-      'namespace.put: sets no internet',
+      'namespace.put: sets no internet; unsets outbound rules only for confined jobs',
       'namespace.put: sets enabled driver *, enabled driver raw_exec',
       'namespace.put: sets outbound grant 10.0.0.9:9099; unsets no internet',
       'namespace.put: ',

@@ -232,7 +232,7 @@ async function start(
     status ? await reportPendingChanges(context, layout, status) : 0;
   if (running.waitsFor !== undefined) {
     const role = agent.config.server.enabled ? serverRole(layout) : 'client';
-    // Nothing else would replace a context of 0.6.0, which holds a management token.
+    // The agent leaves this to the command, and an outdated context may hold a management token.
     if (role === 'server') await saveAgentContext(context, layout, agent, 'unready');
     const { text, failed } = describeUnreadyAgent(running, layout, role);
     if (failed) ui.error(text);

@@ -543,7 +543,7 @@ test("a Host rule with a node's variables is served under the host of each insta
 });
 
 test("a node can't inject a rule or take a host, and Nomad's gets none", async (t) => {
-  const { run, route, setSite, served, problem } = await startWithSite(t);
+  const { cluster, find, run, route, setSite, served, problem } = await startWithSite(t);
   await run('web', [...router(perNode, 'lan'), lanTag]);
   await run('shop', router('shop.a.test'));
   await run('bank', router('bank.a.test'), 'blue');
@@ -559,6 +559,8 @@ test("a node can't inject a rule or take a host, and Nomad's gets none", async (
   ] as const) {
     await setSite(site, runs);
     assert.match(await problem(), why);
+    // The controller releases the earlier host only after it has issued its certificate, which takes real time.
+    await until(() => cluster.clock.advance(60).then(async () => !(await find('one.a.test'))), 'its release');
     assert.deepEqual(await Promise.all(['web', 'shop', 'bank'].map(served)), [
       [],
       ['shop.a.test/'],

@@ -548,6 +548,9 @@ test("a node can't inject a rule or take a host, and Nomad's gets none", async (
   await run('shop', router('shop.a.test'));
   await run('bank', router('bank.a.test'), 'blue');
   await route('bank.a.test');
+  await setSite('');
+  // The controller releases the earlier host only after it has issued its certificate, which takes real time.
+  await until(() => cluster.clock.advance(60).then(async () => !(await find('one.a.test'))), 'its release');
   for (const [site, runs, why] of [
     ['x.test`) || Host(`y', 'Serai', /one DNS label/],
     ['*', 'Serai', /one DNS label/],
@@ -559,8 +562,6 @@ test("a node can't inject a rule or take a host, and Nomad's gets none", async (
   ] as const) {
     await setSite(site, runs);
     assert.match(await problem(), why);
-    // The controller releases the earlier host only after it has issued its certificate, which takes real time.
-    await until(() => cluster.clock.advance(60).then(async () => !(await find('one.a.test'))), 'its release');
     assert.deepEqual(await Promise.all(['web', 'shop', 'bank'].map(served)), [
       [],
       ['shop.a.test/'],

@@ -91,13 +91,14 @@ export function chooseDestination(state: StateReader, request: DestinationReques
   const reasons = [...Map.groupBy(candidates, ({ refusal }) => refusal)].map(([reason, same]) =>
     wanted === '' ? `${same.length} × ${reason}` : reason,
   );
-  const isJobsRule = candidates.some(({ refusal, problems }) => refusal === problems[0]);
-  const fix = isJobsRule
-    ? '. If a constraint keeps the job from that node, change it first, and repeat this'
-    : '';
+  const isUnsuitableForJob = candidates.some(({ refusal, problems }) => refusal === problems[0]);
+  const fix =
+    wanted !== '' && isUnsuitableForJob
+      ? '. If a constraint keeps the job from that node, change it first, and repeat this'
+      : '';
   throw new AppError(
     'invalid',
-    `${wanted === '' ? 'no node can' : `node ${wanted} cannot`} take ${sources.map(({ row }) => labelOf(row)).join(', ')}: ${reasons.join('; ') || 'there are no nodes'}${wanted && fix}`,
+    `${wanted === '' ? 'no node can' : `node ${wanted} cannot`} take ${sources.map(({ row }) => labelOf(row)).join(', ')}: ${reasons.join('; ') || 'there are no nodes'}${fix}`,
   );
 }
 

@@ -10,10 +10,13 @@ import {
   type AuditEvent,
   auditActorOf,
   auditOutcomeOf,
+  Backup_RestoreVolume,
   Deployment,
+  HostVolume,
   make,
   Txn_Apply,
   TxnOp,
+  VolumeRestore,
 } from '@serai/api';
 import { matcher, type SearchCriteria } from '#audit';
 import { aclCluster, mockJob, RecordedEvidence, VirtualClock } from '#testing';
@@ -279,5 +282,22 @@ test('a refused preview of a stop is a refused change', async (t) => {
   assert.deepEqual(
     search({ kinds: ['change'], outcome: 'denied' }).map((each) => `${each.Object}: ${each.Detail}`),
     ['web: preview of stop'],
+  );
+});
+
+test("a volume's restore is found by the volume's name", async (t) => {
+  const { cluster, token, search } = await audited(t);
+  const volume = make(HostVolume, {
+    ID: 'c0ffee00-0000-4000-8000-000000000000',
+    Name: 'shop--data',
+    Namespace: 'default',
+  });
+  await cluster.server.context.writes.write('test', (tx) => tx.put('hostVolumes', volume));
+  const { SecretID: AuthToken } = await token('bob', 'none');
+  const Restore = make(VolumeRestore, { VolumeID: volume.ID });
+  await assert.rejects(cluster.call(Backup_RestoreVolume, { AuthToken, Restore }));
+  assert.deepEqual(
+    search({ object: 'shop--data' }).map((each) => each.Object),
+    [volume.ID],
   );
 });

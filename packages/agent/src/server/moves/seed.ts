@@ -102,47 +102,68 @@ export function findSeedPairs(
   );
 }
 
-/** Returns the backup to copy. @throws AppError if it may be empty, or would bring its database's passwords along */
-function chooseSeed({ to, from }: SeedPair): RecordedBackup {
-  const { row } = from;
+/** Whether a volume is known to hold a database, which is seeded only from a dump. */
+const isDatabase = ({ to, from }: SeedPair): boolean =>
+  [from, to.source].some((each) => each.row.Database || each.mode === 'dump');
+
+/** Refuses a source that has no backup, or whose newest may be empty or would bring its database's passwords along. */
+function backupRefusal(pair: SeedPair): AppError | undefined {
+  const { row, mode } = pair.from;
   const [backup] = row.Backups;
   const argument = `-namespace=${row.Namespace} ${row.ID.slice(0, 8)}`;
   if (!backup)
-    throw new AppError('not-found', `${labelOf(row)} has no backup: run "serai backup run ${argument}"`);
+    return new AppError('not-found', `${labelOf(row)} has no backup: run "serai backup run ${argument}"`);
   if (shrinksOf(row).length > 0)
-    throw new AppError(
+    return new AppError(
       'conflict',
       `${labelOf(row)} has shrunk sharply, so its newest backup may be empty: see "serai attention"`,
     );
 
-  const isDatabase = [from, to.source].some((each) => each.row.Database || each.mode === 'dump');
-  if (backup.Mode === 'dump' || !isDatabase) return backup;
+  if (backup.Mode === 'dump' || !isDatabase(pair)) return undefined;
   const advice =
-    from.mode === 'dump'
+    mode === 'dump'
       ? 'back it up while its database runs, with'
       : `give it a recipe, or have that of its image tried with "serai backup verify -rehearse ${argument}". Then run`;
-  throw new AppError(
+  return new AppError(
     'conflict',
     `the newest backup of ${labelOf(row)} has the files of a database, and with them its passwords: ${advice} "serai backup run ${argument}"`,
   );
 }
 
-/** @throws AppError unless the user has accepted each volume that would be copied along with any passwords in it */
-function requireNamed(pairs: readonly SeedPair[], acceptedNames: readonly string[]): void {
+/** Refuses to copy volumes along with any passwords in them, unless the user has accepted each by its name. */
+function passwordRefusal(
+  pairs: readonly SeedPair[],
+  acceptedVolumes: readonly string[],
+): AppError | undefined {
   // A built-in recipe loads a dump with the target's passwords. Copied files or a job's own commands may bring the source's.
   const keepsTargetPasswords = (pair: SeedPair): boolean => {
     const block = backupBlockOf(pair.to.use);
-    return chooseSeed(pair).Mode === 'dump' && (block?.Mode !== 'dump' || Boolean(recipeCommands(block)));
+    const isFromDump = isDatabase(pair) || pair.from.row.Backups[0]?.Mode === 'dump';
+    return isFromDump && (block?.Mode !== 'dump' || Boolean(recipeCommands(block)));
   };
   const names = pairs
     .filter((pair) => !keepsTargetPasswords(pair))
     .map(({ from: { row } }) => unqualifiedVolumeName(row.Name, row.Namespace));
-  if (names.every((name) => acceptedNames.includes(name))) return;
-  throw new AppError(
+  if (names.every((name) => acceptedVolumes.includes(name))) return undefined;
+  return new AppError(
     'conflict',
     `without a recipe, a volume is copied with any passwords in it, which then work in the target. To accept that, add ${names.map((name) => `-as-is=${name}`).join(' ')}`,
   );
 }
+
+/**
+ * @param acceptedVolumes The names of the source volumes that the user lets be copied with any passwords in them.
+ * @throws AppError with all reasons, one on each line, why the newest backups may not be copied
+ */
+function requireSeedable(pairs: readonly SeedPair[], acceptedVolumes: readonly string[]): void {
+  const refusals = [...pairs.map(backupRefusal), passwordRefusal(pairs, acceptedVolumes)].flatMap(
+    (refusal) => refusal ?? [],
+  );
+  const [first] = refusals;
+  if (first) throw new AppError(first.code, refusals.map(({ message }) => message).join('\n'));
+}
+
+const newestBackup = ({ from }: SeedPair): RecordedBackup => must(from.row.Backups[0], 'backup');
 
 /** Lets the target's task load a dump with the source's recipe. @throws AppError unless a task runs that can load it */
 function prepareLoad(tx: Tx, { to: { source, use }, from }: SeedPair, dump: RecordedBackup): void {
@@ -172,16 +193,15 @@ export function startSeeding(
   },
   stamp: Stamp,
 ): BackupOperation[] {
-  // `asIs` names the volumes that the user lets be copied with any passwords in them.
-  requireNamed(pairs, asIs);
+  requireSeedable(pairs, asIs);
   const lock = `${seedLockPrefix}${stamp.uuid()}`;
   // Dumps go first: only a node can tell whether one loads, and a failure cancels the restores after it.
   const { dumps = [], files = [] } = Object.groupBy(pairs, (pair) =>
-    chooseSeed(pair).Mode === 'dump' ? 'dumps' : 'files',
+    newestBackup(pair).Mode === 'dump' ? 'dumps' : 'files',
   );
   const bestNode = '';
   return [...dumps, ...files].map((pair) => {
-    const backup = chooseSeed(pair);
+    const backup = newestBackup(pair);
     if (backup.Mode === 'dump') prepareLoad(tx, pair, backup);
     const sources = [sourceOf(tx, pair.to.source.row)];
     const copyOf = { id: pair.from.row.ID, lock };

@@ -251,6 +251,17 @@ for (const [what, policy] of [
     assert.equal((await seedShop(scene, 'staging', ['rows'])).Operations?.length, 1);
   });
 
+test('a refused seed names everything that it lacks at once', async (t) => {
+  const scene = await Scene.start(t);
+  await runWith(scene, 'shop', { uploads: '/uploads', rows: '/data' });
+  await runWith(scene, 'staging', { files: '/uploads', tests: '/data' });
+  await scene.setUp();
+  await assert.rejects(
+    seedShop(scene, 'staging'),
+    /uploads.* has no backup.*\n.*rows.* has no backup.*\n.*-as-is=uploads -as-is=rows/,
+  );
+});
+
 test('a seed is refused if each job has a volume that the other lacks', async (t) => {
   const scene = await Scene.start(t);
   const live = { Mode: 'live' };

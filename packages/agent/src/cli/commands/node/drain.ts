@@ -30,7 +30,9 @@ export const command = defineCommand({
   help: `
 Enables or disables draining of a node. A draining node receives no new allocations, and its allocations migrate to
 other nodes. Those of batch jobs run until they finish or the deadline passes, and those of system jobs stop last.
-The command monitors the drain until it ends. Interrupting it does not cancel the drain.`,
+The command monitors the drain until it ends. Interrupting it does not cancel the drain.
+
+To preview a drain, run "serai operator impact -action=drain -node=<node>".`,
   flags: {
     enable: { kind: 'bool', help: 'Start draining the node.' },
     disable: { kind: 'bool', help: 'Stop draining and moving volumes, and make the node eligible again.' },

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { type Impact, routes } from '@serai/api';
+import { type Impact, routes, unlessStatus } from '@serai/api';
 import { UsageError } from '#base';
 import { type CommandContext, defineCommand } from '../../command.ts';
 import { exactArgs } from '../../common-flags.ts';
 import { connect } from '../../connection/api.ts';
+import { findNode } from '../../connection/find.ts';
 import { closedRouteLines, impactLines } from '../../guard.ts';
 import { dataFlags, printData, schemaOf } from '../../output/data.ts';
 import { shortId } from '../../output/format.ts';
@@ -17,15 +18,19 @@ export const command = defineCommand({
 Previews the impact of a drain, stop or restart without changing anything: which allocations would move and where,
 which would fit on no other node, and which services would temporarily have no instances.
 
-    serai operator impact -action=drain -node=4d2ba53b-…
+    serai operator impact -action=drain -node=m2
     serai operator impact -job=web
     serai operator impact -delete=namespace/staging -cascade
 
-It requires full IDs, not prefixes.`,
+A job or an allocation needs its full ID.`,
   flags: {
     ...dataFlags,
     action: { kind: 'text', default: 'stop', help: 'Action to preview: drain (a node), stop or restart.' },
-    node: { kind: 'text', hint: 'id', help: 'All allocations on this node.' },
+    node: {
+      kind: 'text',
+      hint: 'node',
+      help: 'All allocations on the node with this name, ID or ID prefix.',
+    },
     job: { kind: 'text', hint: 'id', help: 'All allocations of this job.' },
     alloc: { kind: 'text', hint: 'id', help: 'This allocation.' },
     delete: {
@@ -49,8 +54,11 @@ It requires full IDs, not prefixes.`,
     const [node, job, alloc] = (['node', 'job', 'alloc'] as const).map((name) => flags.text(name));
     if ([node, job, alloc].filter(Boolean).length !== 1)
       throw new UsageError('specify one of -node, -job and -alloc');
-    const query = { action: flags.text('action'), node, job, alloc };
-    const impact = await connect(context, flags).client.value(routes.overview.impact, { query });
+    const api = connect(context, flags);
+    // A token that may not list nodes can still name one by its full ID.
+    const found = node ? await unlessStatus([403], findNode(api, node)) : undefined;
+    const query = { action: flags.text('action'), node: found?.ID ?? node, job, alloc };
+    const impact = await api.client.value(routes.overview.impact, { query });
     if (!(await printData(context, flags, { value: impact, schema: schemaOf(routes.overview.impact) })))
       print(context, impact);
     return 0;

@@ -24,6 +24,12 @@ test "who may only look" {
   deny     = ["read-logs on namespace default", "any capability on namespace production", "management"]
 }
 
+test "an auditor" {
+  policies = ["auditor-policy.hcl"]
+  allow    = ["audit-read on operator", "read-job on namespace production"]
+  deny     = ["read on variable app/db of namespace default", "read-logs on namespace default", "write on operator"]
+}
+
 # A token with both: what one policy denies, the other can not give back.
 test "a deployer of team alpha" {
   policies = ["deployer-policy.hcl", "team-alpha-policy.hcl"]

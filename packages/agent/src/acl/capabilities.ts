@@ -134,6 +134,7 @@ export const vocabularies: Readonly<Record<ResourceType, Vocabulary>> = {
 
 /** The capabilities of an ACL policy's `operator` block. Each opens a call that otherwise needs a management token. */
 export const operatorCapabilities: readonly string[] = [
+  'audit-read',
   'snapshot-save',
   'keyring-read',
   'keyring-rotate',

@@ -108,6 +108,8 @@ export const AuditCopyReport = struct('AuditCopyReport', {
   Error: str,
   Files: int,
   Events: int,
+  /** How long the server keeps events, in nanoseconds. */
+  Retention: opt(int),
   /** Signs of tampering or damage. */
   Faults: list(str),
   /** Every gap since the log began. */

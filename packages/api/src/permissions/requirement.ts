@@ -50,6 +50,7 @@ export type NamespaceCapability =
   | 'delete-service-registration';
 /** A capability that an ACL policy's `operator` block can grant. No `policy` value implies one. */
 export type OperatorCapability =
+  | 'audit-read'
   | 'snapshot-save'
   | 'keyring-read'
   | 'keyring-rotate'

@@ -80,8 +80,8 @@ export const ACLRefusal = struct('ACLRefusal', {
 /** The record of one request that the ACL system denied, which operators can look up by request ID. */
 export interface ACLRefusal extends Static<typeof ACLRefusal> {}
 
-/** Returns the record of a denied request by its request ID. Requires a management token. */
-export const ACL_GetRefusal = method('ACL.GetRefusal', readsShared('management'), {
+/** Returns the record of a denied request by its request ID. */
+export const ACL_GetRefusal = method('ACL.GetRefusal', readsShared('operator:audit-read'), {
   request: struct('ACLGetRefusalRequest', { RequestID: str, ...queryOptions }),
   reply: struct('ACLGetRefusalResponse', { Refusal: ptr(ACLRefusal), ...queryMeta }),
 });

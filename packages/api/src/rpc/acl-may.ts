@@ -76,7 +76,7 @@ export interface ACLWho extends Static<typeof ACLWho> {}
 /**
  * RPC that lists the ACL tokens, roles and policies that permit a given action, such as `submit-job on namespace prod`.
  */
-export const ACL_Who = method('ACL.Who', readsShared('management', 'list'), {
+export const ACL_Who = method('ACL.Who', readsShared('operator:audit-read', 'list'), {
   request: struct('ACLWhoRequest', { Action: str, ...queryOptions }),
   reply: struct('ACLWhoResponse', { Who: ptr(ACLWho), ...queryMeta }),
 });

@@ -14,7 +14,7 @@ import { bool, int, list, ptr, str, struct } from '../schema.ts';
 import { GenericRequest, GenericResponse, method, queryMeta, queryOptions, writeRequest } from './method.ts';
 
 /** Any server answers from its own copy, so it works without a leader and while the log can't be written. */
-const readsLog = here(rescues(readsShared('management', 'list')));
+const readsLog = here(rescues(readsShared('operator:audit-read', 'list')));
 /** Copying is not audited, since each event would cause the next. */
 const copies: Access = { ...here(betweenServers), audit: 'none' };
 

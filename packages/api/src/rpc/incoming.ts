@@ -2,9 +2,10 @@
 // Network.*: who may connect to a cluster's machines. Not in Nomad.
 
 import { MachinePorts } from '../objects/incoming.ts';
-import { manages, readsShared } from '../permissions/access.ts';
+import { manages } from '../permissions/access.ts';
 import { bool, list, str, struct } from '../schema.ts';
 import { GenericRequest, method, queryMeta, writeMeta, writeRequest } from './method.ts';
+import { auditsAgents } from './posture.ts';
 
 const IncomingChangeResponse = struct('NetworkIncomingChangeResponse', {
   /** The nodes that ignore the change, because they run Nomad or the previous release. */
@@ -13,7 +14,7 @@ const IncomingChangeResponse = struct('NetworkIncomingChangeResponse', {
 });
 
 /** RPC that asks each machine which of its ports the internet can reach, and why. */
-export const Network_Ports = method('Network.Ports', readsShared('management'), {
+export const Network_Ports = method('Network.Ports', auditsAgents, {
   request: GenericRequest,
   reply: struct('NetworkPortsResponse', { Ports: MachinePorts, ...queryMeta }),
 });

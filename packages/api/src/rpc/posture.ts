@@ -3,10 +3,14 @@
 
 import { CredentialSummary } from '../objects/credentials.ts';
 import { AgentFacts, PostureReport } from '../objects/posture.ts';
-import { betweenServers, readsShared, toNode } from '../permissions/access.ts';
+import { type Access, betweenServers, readsShared, toNode } from '../permissions/access.ts';
+import { allOf } from '../permissions/requirement.ts';
 import { bool, list, opt, ptr, str, struct } from '../schema.ts';
 import { GenericRequest, method, queryMeta } from './method.ts';
 import { NodeSpecificRequest } from './node.ts';
+
+/** Access to a report that asks each agent for its settings, with the caller's token. */
+export const auditsAgents: Access = readsShared(allOf('operator:audit-read', 'agent:read'));
 
 /**
  * RPC that returns one agent's security-relevant settings, for the cluster's security report. A server forwards the
@@ -31,13 +35,13 @@ export const Posture_AgentForServer = method('Posture.AgentForServer', toNode(be
  * RPC that checks the configuration of all of a region's agents and its state for security weaknesses, and returns a
  * score with the findings.
  */
-export const Posture_Report = method('Posture.Report', readsShared('management'), {
+export const Posture_Report = method('Posture.Report', auditsAgents, {
   request: GenericRequest,
   reply: struct('PostureReportResponse', { Report: ptr(PostureReport), ...queryMeta }),
 });
 
 /** RPC that lists each kind of credential that the region has, with its age and rotation. */
-export const Posture_Credentials = method('Posture.Credentials', readsShared('management'), {
+export const Posture_Credentials = method('Posture.Credentials', readsShared('operator:audit-read'), {
   request: GenericRequest,
   reply: struct('CredentialsResponse', { Credentials: list(CredentialSummary), ...queryMeta }),
 });

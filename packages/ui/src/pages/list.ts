@@ -258,7 +258,7 @@ export const pages: readonly PageEntry[] = [
     path: 'security',
     title: pageTitles.security,
     load: () => import('./security/posture.tsx'),
-    menu: { group: 'access', icon: 'security', key: 'x', needs: ['management'] },
+    menu: { group: 'access', icon: 'security', key: 'x', needs: ['audit-read on operator'] },
   },
   {
     path: 'access-control',
@@ -304,7 +304,7 @@ export const pages: readonly PageEntry[] = [
     path: 'audit',
     title: pageTitles.audit,
     load: () => import('./audit/audit.tsx'),
-    menu: { group: 'access', icon: 'logs', key: 'u', needs: ['management'] },
+    menu: { group: 'access', icon: 'logs', key: 'u', needs: ['audit-read on operator'] },
   },
   { path: 'design', title: pageTitles.design, load: () => import('./design/design.tsx') },
 ];

@@ -96,10 +96,14 @@ export class EvidenceLog implements Startable {
     return this.#queue.enforced ? this.#queue.failureMessage : undefined;
   }
 
+  /** How long this server keeps events, in milliseconds, unless they outgrow their space. */
+  get retentionMs(): number {
+    return this.#options.retentionMs;
+  }
+
   /** Segments that end at or before this time, in Unix milliseconds, are not worth copying. */
   get expiredMs(): number {
-    const { retentionMs } = this.#options;
-    return Math.max(this.#deps.clock.nowMs() - retentionMs, this.#writer.dropped?.until_ms ?? 0);
+    return Math.max(this.#deps.clock.nowMs() - this.retentionMs, this.#writer.dropped?.until_ms ?? 0);
   }
 
   /** The events that this server holds in memory, or has dropped, because it can't write them. */

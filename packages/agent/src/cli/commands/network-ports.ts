@@ -30,7 +30,7 @@ export const ports = defineCommand({
   help: `
 Lists the ports on which each machine accepts connections, including those of other programs, whether the internet can
 reach them, and why. It knows the machines' own firewalls, but not a provider's firewall or a router. It needs a
-management token, and exits with 2 if a machine did not report.`,
+management token or an auditor's, and exits with 2 if a machine did not report.`,
   flags: dataFlags,
   usesApi: true,
   run: async (context, flags, args) => {

@@ -36,9 +36,10 @@ function ofPolicies(
 
 const apply = ({ Name }: Policy): string => `serai acl policy apply ${Name} <narrower policy file>`;
 const matchesAll = (pattern = ''): boolean => /^\*+$/.test(pattern);
-/** Whether a capability changes nothing. Any other counts as a write, so that new ones are reported by default. */
+/** Whether a capability is an ordinary read. Any other counts as a write, so that new ones are reported by default. */
 const onlyReads = (capability: string): boolean =>
-  /(^|-)(read|list|readonly)(-|$)/.test(capability) || ['parse-job', 'plan-job'].includes(capability);
+  (/(^|-)(read|list|readonly)(-|$)/.test(capability) && capability !== 'audit-read') ||
+  ['parse-job', 'plan-job'].includes(capability);
 const usedPolicies = ({
   tokens,
   roles,
@@ -80,7 +81,7 @@ export const accessChecks: readonly SecurityCheck[] = [
     title: 'Anonymous requests cannot write',
     why: 'anyone on the network can make these changes',
     find: ofPolicies(
-      // `snapshot-save` is reported here too, because a snapshot holds the data of all namespaces.
+      // `snapshot-save` and `audit-read` are reported here too, because they reach into all namespaces.
       (rule, { Name }) => Name === 'anonymous' && ![...rule.grants].every(onlyReads),
       (block, policy) => ({ what: `without a token, ${block} allows privileged calls`, fix: apply(policy) }),
     ),

@@ -241,7 +241,7 @@ test("a person is found by the names of their login, whatever their token's name
   assert.equal(search({ object: 'sam@example.com' })[0]?.Operation, 'token.delete');
 });
 
-test('only a management token may search or verify the audit log', async (t) => {
+test('write access does not include searching or verifying the audit log', async (t) => {
   const { ask, root, policy, token } = await audited(t);
   await policy(
     'wide',

@@ -12,7 +12,7 @@ const verifyTimeoutMs = 30 * minuteMs;
 
 /** Verifies this server's copy, after it has fetched what it lacked. */
 export async function verifyCopy(context: AuditContext, signal: AbortSignal): Promise<AuditCopyReport> {
-  const { store } = evidenceLogOf(context);
+  const { store, retentionMs } = evidenceLogOf(context);
   const gaps = await catchUp(context, 'none', signal);
   const { events, faults } = await verifyStore(store, signal);
   return {
@@ -20,6 +20,7 @@ export async function verifyCopy(context: AuditContext, signal: AbortSignal): Pr
     Error: '',
     Files: store.segments.length,
     Events: events,
+    Retention: retentionMs * 1e6,
     Faults: faults,
     Coverage: coverageOf(store.segments, gaps, { sinceMs: 0, untilMs: context.clock.nowMs() }),
   };

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: MPL-2.0
-// Each fine-grained capability allows exactly the calls that it allows in Nomad 1.11.3.
+// Each fine-grained capability allows exactly the calls that it allows in Nomad 1.11.3, which has no `audit-read`.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -21,6 +21,7 @@ const opens: Readonly<Record<string, readonly string[]>> = {
   'unblock-deployment': ['Deployment.Unblock'],
   'set-alloc-health-deployment': ['Deployment.SetAllocHealth'],
   'delete-service-registration': ['ServiceRegistration.DeleteByID'],
+  'audit-read': ['Audit.Search', 'Audit.Verify', 'Posture.Credentials', 'ACL.Who', 'ACL.GetRefusal'],
   'keyring-read': ['Keyring.List'],
   'keyring-rotate': ['Keyring.Rotate'],
   'keyring-delete': ['Keyring.Delete'],
@@ -47,7 +48,7 @@ test('a fine-grained capability allows its own call and no other', async (t) => 
     return allowed;
   };
   for (const [capability, expected] of Object.entries(opens)) {
-    const block = capability.startsWith('keyring-') ? 'operator' : 'namespace "own"';
+    const block = /^(keyring|audit)-/.test(capability) ? 'operator' : 'namespace "own"';
     assert.deepEqual(await allowedBy(`${block} { capabilities = ["${capability}"] }`), expected, capability);
   }
   assert.deepEqual(await allowedBy('namespace "other" { capabilities = ["register-job", "purge-job"] }'), []);

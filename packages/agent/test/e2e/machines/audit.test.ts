@@ -5,6 +5,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { withoutEtcd } from '../../fixtures/engine/test-etcd.ts';
+import { root } from '../stage/program.ts';
 import { skipWithoutMachines } from './stage/machine.ts';
 import type { Place } from './stage/place.ts';
 import { ok, ThreeMachines, untilSays } from './stage/three-machines.ts';
@@ -140,6 +141,26 @@ async function askQuestions(laptop: Place, accessor: string): Promise<void> {
   assert.doesNotMatch(policy, /blue/);
 }
 
+/** The example's policy allows an auditor's reports, and neither a secret nor a change. */
+async function auditWithoutManagement(server: Place): Promise<void> {
+  await ok(server, `serai acl policy apply auditor ${root}/examples/acl/auditor-policy.hcl`);
+  const token = await ok(server, "serai acl token create -name=erin -policy=auditor -t '{{.SecretID}}'");
+  const serai = async (line: string) => (await server.sh(`NOMAD_TOKEN=${token.trim()} serai ${line}`)).text;
+  assert.match(await serai('audit search -kind=shell'), /alice .* alloc\.exec/);
+  assert.match(await serai('audit verify'), /m3: .* kept for 365 days.*No line was changed/s);
+  assert.match(await serai('audit credentials'), /Client tokens/);
+  assert.match(await serai("acl who 'submit-job on namespace red'"), /alice/);
+  assert.match(await serai('operator impact -action=drain -node=m2'), /\bweb +g +m2\b/);
+  for (const report of ['audit posture', 'network ports'])
+    assert.doesNotMatch(await serai(report), /denied|403/);
+  for (const line of [
+    'var get -namespace=red nomad/jobs/web',
+    'job stop -namespace=red web',
+    'acl token list',
+  ])
+    assert.match(await serai(line), /Permission denied/);
+}
+
 test("the audit log answers an auditor's questions after a server was destroyed and replaced", {
   skip: skipWithoutMachines() || withoutEtcd,
   timeout: 600_000,
@@ -170,6 +191,7 @@ test("the audit log answers an auditor's questions after a server was destroyed 
     await m1.switchOn();
     await machines.join(m1, m2, 'server');
     await askQuestions(laptop, accessor);
+    await auditWithoutManagement(m2);
     // The replacement has the events of its predecessor.
     assert.match(await ok(m1, 'serai audit search -kind=shell'), /alice .* alloc\.exec/);
     assert.match(await ok(laptop, 'serai audit verify'), /No line was changed/);

@@ -34,7 +34,8 @@ or as an operation from the audit log:
 The command checks the current token (-token or NOMAD_TOKEN). Checking another token with -accessor requires a
 management token.
 
-Given the ID of a denied request, it explains the denial. This also requires a management token.
+Given the ID of a denied request, it explains the denial. This requires a management token or the operator capability
+audit-read.
 
 Exits with 0 if the action is allowed and 2 if it is denied. Explaining a request ID exits with 0.`,
   flags: {

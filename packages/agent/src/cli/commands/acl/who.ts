@@ -20,7 +20,7 @@ Lists the tokens, tasks, roles and policies that allow an action. Write the acti
 The readers of a variable include those who can get it indirectly: by submitting a job that may read it, by opening a
 shell in such a task or reading its files, or by controlling a node. "acl token delete -cascade" counts the same.
 
-Requires a management token. Exits with 2 if the list is too long to be complete.`,
+Requires a management token or the operator capability audit-read. Exits with 2 if the list is too long to be complete.`,
   flags: { ...dataFlags },
   usesApi: true,
   run: async (context, flags, args) => {

@@ -9,7 +9,7 @@ export const command = listCommand({
   usage: 'audit credentials [options]',
   help: `
 Lists each kind of credential that the region has: how old the oldest is, from when the next automatic rotation is due,
-and the command that rotates it. It needs a management token, and prints no secret.`,
+and the command that rotates it. It prints no secret, and needs a management token or the operator capability audit-read.`,
   route: routes.operator.credentials,
   empty: 'No credentials found',
   columns: {

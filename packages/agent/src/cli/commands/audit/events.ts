@@ -53,7 +53,8 @@ export async function readEvents(
 export function withLocalHint(error: unknown): never {
   const { message } = AppError.from(error);
   if (!connectionProblem(error) && !/Permission denied/.test(message)) throw error;
-  const need = "The cluster's audit log needs a running server and a management token.";
+  const need =
+    "The cluster's audit log needs a running server, and a management token or the operator capability audit-read.";
   throw new Error(`${message}\n${need} To read this machine's own log, pass -local.`);
 }
 

@@ -39,5 +39,5 @@ test('the check for unused permissions reads only policies that tokens have, and
   });
   assert.equal(code, 0, ui.err);
   assert.deepEqual(read, new Set(names.slice(99, 599)));
-  assert.match(ui.out, /examined only the first 500 of 501 policies/);
+  assert.match(ui.err, /examined only the first 500 of 501 policies/);
 });

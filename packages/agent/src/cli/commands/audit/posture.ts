@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MPL-2.0
 
-import { auditOutcomeOf, type PostureFinding, type PostureReport, routes } from '@serai/api';
+import { auditOutcomeOf, type PostureFinding, type PostureReport, routes, unlessStatus } from '@serai/api';
 import { parsePolicy, permissionsOfAuditLine, type UsedPermission } from '#acl';
 import { AppError, counted, dayMs, Semaphore, systemRandom } from '#base';
 import { scoreOf, unusedPermissionFindings, usageDays, vaultRoleCheck } from '#posture';
@@ -60,12 +60,13 @@ async function usageFindings(
   flags: EventQuery['flags'],
   { client }: Pick<Api, 'client'>,
 ): Promise<{ readonly findings: readonly PostureFinding[]; readonly skipped?: string }> {
+  const tokens = await unlessStatus([403], client.value(routes.aclTokens.list, {}));
+  if (!tokens) return { findings: [], skipped: 'it needs a management token' };
   const rights = await readUsage(context, flags).catch((error: unknown) => {
     // A configuration error continues with a source excerpt.
     return AppError.from(error).message.split('\n')[0] ?? '';
   });
   if (typeof rights === 'string') return { findings: [], skipped: rights };
-  const tokens = (await client.value(routes.aclTokens.list, {})) ?? [];
   const held = new Set(tokens.flatMap(({ Policies }) => Policies ?? []));
   const names = ((await client.value(routes.aclPolicies.list, {})) ?? []).filter(({ Name }) =>
     held.has(Name),
@@ -208,7 +209,12 @@ For CI and scheduled runs, it exits with 1 if a finding outside the baseline has
     if (flags.bool('print-baseline')) context.ui.output(findings.map(lineOf).join('\n'));
     else if (flags.bool('sarif')) context.ui.output(JSON.stringify(toSarif(report), null, 2));
     else if (!(await printData(context, flags, { value: report, schema: schemaOf(routes.operator.posture) })))
-      print(context, report, { accepted: baseline.size, skipped: usage.skipped });
+      print(context, report, baseline.size);
+    const { skipped } = usage;
+    if (skipped !== undefined)
+      context.ui.warn(
+        `Skipped the check for unused permissions: ${skipped}${/[.?]$/.test(skipped) ? '' : '.'}`,
+      );
     if (flags.bool('fix')) await applyFixes(context, flags, findings);
     const limit = severities.indexOf(severityOf(flags.text('fail'), 'medium'));
     return findings.some(({ Severity }) => severities.indexOf(Severity as Severity) <= limit) ? 1 : 0;
@@ -231,11 +237,7 @@ async function accepted(context: CommandContext, path: string): Promise<Readonly
   return new Set(lines.filter((line) => line !== '' && !line.startsWith('#')));
 }
 
-function print(
-  { ui }: CommandContext,
-  report: PostureReport,
-  { accepted: count, skipped }: { readonly accepted: number; readonly skipped: string | undefined },
-): void {
+function print({ ui }: CommandContext, report: PostureReport, acceptedCount: number): void {
   const findings = report.Findings ?? [];
   const shown = [...findings, ...(report.Notes ?? [])];
   for (const severity of [...severities, 'note'] as const) {
@@ -246,12 +248,10 @@ function print(
       ui.output(`  ${Check}: ${Where}: ${What}\n    why:  ${Why}\n    fix:  ${Fix}`);
     ui.output('');
   }
-  const left = count > 0 ? `, ${count} accepted` : '';
+  const left = acceptedCount > 0 ? `, ${acceptedCount} accepted` : '';
   ui.output(
     `Score ${report.Score} of 100: ${counted(findings.length, 'finding')}${left} by ${report.Checks} checks of ${counted(report.Agents, 'agent')}.`,
   );
-  if (skipped !== undefined)
-    ui.output(`Skipped the check for unused permissions: ${skipped}${/[.?]$/.test(skipped) ? '' : '.'}`);
 }
 
 /** The commands that `-fix` may run. */

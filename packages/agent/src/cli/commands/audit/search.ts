@@ -18,7 +18,7 @@ export const command = defineCommand({
   usage: 'audit search [options] [file ...]',
   help: `
 Searches the cluster's audit log, and lists the events oldest first: who did what, from where, and with what outcome.
-It works from any machine, and needs a management token.
+It works from any machine, and needs a management token or the operator capability audit-read.
 
 It says on standard error which servers and which period it has searched. If a server or a part of the period is missing,
 it lists what it has found, and exits with 2.

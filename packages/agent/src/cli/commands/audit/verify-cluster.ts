@@ -2,7 +2,7 @@
 // Has the servers verify the cluster's audit log, and prints their reports.
 
 import { type AuditCopyReport, routes } from '@serai/api';
-import { counted } from '#base';
+import { counted, dayMs } from '#base';
 import type { CommandContext } from '../../command.ts';
 import type { Api } from '../../connection/api.ts';
 import { gapText, withLocalHint } from './events.ts';
@@ -22,9 +22,12 @@ export async function verifyCluster(
   const { Copies, Signers } = await client.value(routes.audit.verify, {}).catch(withLocalHint);
   const copies = Copies ?? [];
   for (const copy of copies) {
-    const { Server, Error: error, Events, Files } = copy;
+    const { Server, Error: error, Events, Files, Retention } = copy;
+    const kept = Retention
+      ? `, kept for ${counted(Number((Retention / 1e6 / dayMs).toPrecision(5)), 'day')}`
+      : '';
     if (error) ui.error(`==> ${Server}: not verified: ${error}`);
-    else ui.output(`==> ${Server}: ${counted(Events, 'event')} in ${counted(Files, 'file')}`);
+    else ui.output(`==> ${Server}: ${counted(Events, 'event')} in ${counted(Files, 'file')}${kept}`);
     for (const fault of faultsOf(copy)) ui.error(`==> ${Server}: ${fault}`);
   }
   ui.output(

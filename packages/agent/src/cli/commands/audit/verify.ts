@@ -19,7 +19,8 @@ export const command = defineCommand({
   help: `
 Verifies that the cluster's audit log has not been tampered with. Every server checks the hash chains and signatures of its
 copy, and the copies are compared. The command exits with 1 if a line or a file was changed or removed, and with 2 if a
-server could not be asked. It lists the periods that were deleted by the retention or never recorded, which are no fault.
+server could not be asked. It prints each server's retention, and lists the periods that were deleted by it or never
+recorded, which are no fault.
 
 With -local, -key or files, it verifies one agent's own log instead, and reports the lines that were changed, removed,
 reordered or inserted. Rotated files are included, oldest first. Anyone who can write to the agent's data directory can

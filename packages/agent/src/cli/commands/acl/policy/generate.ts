@@ -14,7 +14,7 @@ export const command = defineCommand({
 Generates a least-privilege policy from the requests of a token in the audit log. Give an application a broad token,
 exercise all of its features, then replace its policy with the generated one.
 
-It reads the cluster's audit log, with the management token of your context or of NOMAD_TOKEN, and exits with 2 if a server
+It reads the cluster's audit log, which needs a management token or an auditor's, and exits with 2 if a server
 or a period is missing. With -local or files, it reads agents' own logs instead. Review the policy before you use it: it
 allows everything that the token did, intended or not. Warnings name the requests that it does not cover.`,
   flags: {

@@ -76,6 +76,7 @@ function forwardedByOthers(facts: MachineFacts, published: readonly Offer[]): Of
 
 /** Returns a machine's ports beyond loopback, in ascending order. */
 export function machinePorts(facts: MachineFacts): MachinePort[] {
+  // `guards` describes the agent's own rules for the ports of tasks, and `listing` the rules of the host's firewall.
   const published = (facts.guards?.published ?? []).flatMap(({ hostAddress, hostPort, protocol: only }) =>
     protocolsOf(only).map((protocol) => ({
       address: hostAddress,
@@ -113,13 +114,16 @@ export function machinePorts(facts: MachineFacts): MachinePort[] {
         Protocol: offer.protocol,
         Address: offer.address || (offer.isIpv6 ? '' : '0.0.0.0'),
         Service: facts.services.get(offer.port)?.name ?? '',
-        ...(limitOf(offer, facts) ?? reachOf(offer)),
+        ...(closedApartFromFirewall(offer, facts) ?? reachOf(offer)),
       });
     });
 }
 
 /** Returns what closes a port apart from the host's firewall, if anything does. */
-function limitOf({ address, port, isPublished }: Offer, facts: MachineFacts): Reach | undefined {
+function closedApartFromFirewall(
+  { address, port, isPublished }: Offer,
+  facts: MachineFacts,
+): Reach | undefined {
   const { guards, apiAllowFrom } = facts;
   if (isPrivateSource(address) && !mayBeTranslated(address, facts)) return closed('private address');
   if (facts.services.get(port)?.isApi && apiAllowFrom.length > 0)

@@ -61,6 +61,7 @@ export function failingGroups(impact: Impact | undefined): string[] {
 
 /** Names the groups that have no healthy instance to spare. `deadline` is that of the drain: 0 for none, negative to force. */
 export function weakenedWarnings(impact: Impact | undefined, deadline: number): DrainWarning[] {
+  // The deadline doesn't stop an instance with a replicated volume, so it has no effect if only those wait.
   const hasNoDeadline =
     deadline === 0 || impact?.Allocations?.every((each) => each.Replicated || !each.WaitsForFailing);
   const until = hasNoDeadline ? 'they recover' : 'they recover or its deadline passes';

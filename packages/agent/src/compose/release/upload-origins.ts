@@ -51,7 +51,7 @@ function originsOfPaths(
 
 /**
  * Adds a file to the upload of a directory that fills a volume (a seed). It says which checkouts have each path, since a node
- * deletes a file only if the uploading checkout should have it. Uploads of data, or of only an owner, stay as they are.
+ * deletes a file only if the uploading checkout should have it. Uploads of data, or of only a directory's owner and mode, stay as they are.
  */
 export async function withOrigins(
   listed: ListedUpload,
@@ -79,7 +79,8 @@ export async function withOrigins(
     bytes,
   } as const;
 
-  // The upload's tag says which checkouts have all of its files, or identifies the ignored ones.
+  // `suffix` ends the upload's name in the job, where the next release reads it. The tag in it says which checkouts
+  // have all of the files, or identifies the ignored ones.
   const files = entries.filter(({ kind }) => kind !== 'directory');
   const hasIgnoredFiles = files.some(({ path }) => !paths.has(path));
   const hasUntrackedFiles = files.some(({ path }) => paths.get(path) === checkout);

@@ -47,6 +47,8 @@ function isSelected(
   group: TaskGroup,
 ): boolean {
   if (request.kind === 'release') return !request.kept.includes(group.Name);
+  // Other commands apply to the whole project, which means all services without a Compose profile.
+  // `optional` lists those with one. If it is undefined, any may have one.
   const hasNoProfile = optional?.includes(group.Name) === false;
   if (hasNoProfile) return true;
   if (request.kind === 'rollback') return false;

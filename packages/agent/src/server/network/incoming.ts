@@ -63,6 +63,7 @@ type GateContext = Pick<NetworkContext, 'store' | 'servers'>;
 function gateFor({ servers }: GateContext, state: StateReader, allowed: readonly string[]): ApiGate {
   const ofServers = servers.members.flatMap(({ address }) => splitHostPort(address)?.host ?? []);
   const machines = [...nodeAddresses(state).Addresses, ...ofServers.filter((host) => isIP(host) !== 0)];
+  // The limit always admits the cluster's machines, and the tasks' address range once the cluster network has one.
   return new ApiGate([...withTaskNetwork(state, allowed), ...machines]);
 }
 

@@ -46,6 +46,7 @@ function problemOf(source: GitSourceRow, commit: GitCommit): Pick<GitSource, 'Er
   const advice = command ? `\nTo continue: ${command}` : '';
   return {
     Error: `commit ${commit.Commit.slice(0, 12)}: ${commit.Reason}${advice}`,
+    // After a temporary failure, such as a server error or no free node, the commit is retried, so it has not ended.
     FailingSince: isWaitingOutOutage(commit) ? commit.Fetched : commit.Ended,
   };
 }

@@ -5,7 +5,7 @@ import type { ComposeBody, ConvertedCompose, Static } from '@serai/api';
 import { type Clock, type Random, runCooperatively } from '#base';
 import type { ParseJob } from '#http';
 import { formatHcl, parseJobAsync } from '#jobspec';
-import { canonicalizeSubmitted, checkJobSize } from '#model';
+import { canonicalizeSubmitted, checkJobSize, type Oversubscription } from '#model';
 
 /** Returns the job file parser behind `/v1/jobs/parse`. */
 export function jobParser(deps: {
@@ -25,7 +25,7 @@ export function jobParser(deps: {
 /** Converts a Docker Compose file for `/v1/jobs/compose`. The importer is loaded on first use. */
 export async function convertCompose(
   request: Static<typeof ComposeBody>,
-  oversubscribes: boolean,
+  oversubscription: Oversubscription,
 ): Promise<Static<typeof ConvertedCompose>> {
   const { convertPastedCompose } = await import('#compose');
   const { Compose: text, Name: name, Env: env, Hostname: hostname } = request;
@@ -35,7 +35,7 @@ export async function convertCompose(
     notes,
     options,
     secrets = null,
-  } = convertPastedCompose({ text, name, env, hostname, oversubscribes });
+  } = convertPastedCompose({ text, name, env, hostname, oversubscription });
   return {
     JobHCL: formatHcl(hcl, `${job}.nomad.hcl`),
     Notes: notes,

@@ -21,6 +21,7 @@ import type { Auditor, EvidenceRecorder } from '#audit';
 import type { Clock, Labels, Logger, Metrics, MetricsSnapshot } from '#base';
 import type { CatalogAgent } from '#consul';
 import type { NativeMeshTask } from '#mesh';
+import type { Oversubscription } from '#model';
 import type { PeerIdentity, TlsStore } from '#pki';
 import type { AgentDiagnostics, RpcCaller } from '#rpc';
 
@@ -173,7 +174,7 @@ export interface Services {
   /** Converts a Compose file without file access. Absent where only part of the API is served. */
   readonly convertCompose?: (
     request: Static<typeof ComposeBody>,
-    oversubscribes: boolean,
+    oversubscription: Oversubscription,
   ) => Promise<Static<typeof ConvertedCompose>>;
   readonly clock: Clock;
   readonly log: Logger;

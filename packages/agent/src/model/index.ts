@@ -207,7 +207,6 @@ export { isUnsupportedArtifact, unsupportedTemplateFunction } from './validate/s
 export * from './validate/variable.ts';
 export * from './validate/volumes/csi-volume.ts';
 export * from './validate/volumes/host-volume.ts';
-export { noOversubscriptionWarning } from './validate/warnings/warnings.ts';
 export { vaultIdentityName } from './vault-identity.ts';
 export * from './version.ts';
 export * from './volume-deletion.ts';

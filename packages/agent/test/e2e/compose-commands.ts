@@ -10,6 +10,7 @@ import { scalingAdvice } from './compose-advice/data.ts';
 import { AdvisedProject } from './compose-advice/project.ts';
 import { checkDependents } from './compose-dependents.ts';
 import { checkPortSwitch, checkSwitchAcrossRestart } from './compose-ports.ts';
+import { checkMemoryQuota } from './compose-quota.ts';
 import { checkSchedule } from './compose-schedule.ts';
 import { checkSecrets } from './compose-secrets.ts';
 import { ComposeMachine } from './stage/compose-machine.ts';
@@ -115,6 +116,8 @@ describe('projects of one name in two namespaces', { concurrency: true }, () => 
   test('a published port moves to a new instance only if that is healthy', () => checkPortSwitch(machine, b));
 
   test('a dependent restarts once a service without a check listens', () => checkDependents(machine, b));
+
+  test("a quota's memory limits what services use", () => checkMemoryQuota(machine));
 
   test('a service runs on its schedule', () => checkSchedule(machine, b));
 

@@ -121,6 +121,13 @@ export async function checkSecrets(
   });
 
   await t.test('after a rotation', () => checkRotation(machine, { cwd, env }, viewer));
+  await t.test('an empty file does not erase it unasked', async () => {
+    writeFileSync(join(cwd, 'key.bin'), '');
+    const { code, stderr } = await machine.serai(`compose up ${envFiles}`, { cwd, env });
+    writeFileSync(join(cwd, 'key.bin'), '\0HUSHkey');
+    assert.match(stderr, /key: its file is empty/);
+    assert.equal(code, 1);
+  });
   await t.test('in a binary secret', { skip: skipUnlessNightly() }, async () => {
     await machine.ok('compose env set key', { cwd, env, input: '\0HUSHnew\n' });
     assert.match(await machine.ok('compose exec web cat /run/secrets/key', { cwd, env }), /^\0HUSHnew\n/);

@@ -4,6 +4,7 @@
 
 import type { ReleaseOptions } from '@serai/api';
 import { AppError } from '#base';
+import type { Oversubscription } from '#model';
 import { parseEnvFile } from '../read/env-file.ts';
 import { parseUnsharedYaml } from '../read/yaml-file.ts';
 import { convertCompose } from './convert.ts';
@@ -28,8 +29,7 @@ interface PastedCompose {
   readonly env: string;
   /** The host name of the node whose Docker volumes to use, or '' for host volumes that the cluster places. */
   readonly hostname: string;
-  /** Whether a service without a memory limit may exceed its reservation. */
-  readonly oversubscribes?: boolean;
+  readonly oversubscription?: Oversubscription;
 }
 
 /** The job file converted from a pasted Compose file, with notes and the items of the job's variable. */
@@ -52,7 +52,7 @@ export function convertPastedCompose({
   name,
   env,
   hostname,
-  oversubscribes = false,
+  oversubscription = 'off',
 }: PastedCompose): ConvertedPaste {
   if (
     Math.max(text.length, env.length) > maxPastedComposeSize ||
@@ -68,7 +68,7 @@ export function convertPastedCompose({
     text,
     name,
     variables: values,
-    oversubscribes,
+    oversubscription,
     ...(hostname === '' ? { volumes: 'host' as const } : { node: { hostname } }),
     secretsFile: 'secrets.json',
     files: {

@@ -163,6 +163,7 @@ function addBinarySecret(
     mountSecretFile({ ...found, bytes: found.bytes }, { add, target: target.path }, mounts);
     return;
   }
+  if (found.bytes?.length === 0) context.secrets.addEmpty(name);
   addFile(path, target.path, mounts);
   const isUploaded = [...mounts.uploads.values()]
     .flat()

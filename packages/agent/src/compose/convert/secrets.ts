@@ -35,6 +35,8 @@ export class ComposeSecrets {
   readonly words: { service: string; variable: string; use: Resolved | undefined }[] = [];
   /** The absolute path of each mounted file that is an item, by its key. */
   readonly mountedFiles: Map<string, string> = new Map();
+  /** The keys of the secrets that have no item, because their files are empty. */
+  readonly emptyKeys: Set<string> = new Set();
   readonly #path: string;
   readonly #items = new Map<string, ComposeSecretSource>();
   /** What each key stands for. */
@@ -55,6 +57,11 @@ export class ComposeSecrets {
   /** Adds a top-level secret or config, and returns the key of its item. */
   add(section: 'secrets' | 'configs', name: string, source: ComposeSecretSource): string {
     return this.#add(section, this.#ownerName(section, name), source);
+  }
+
+  /** Records that a secret's file is empty. */
+  addEmpty(name: string): void {
+    this.emptyKeys.add(keyOf(this.#ownerName('secrets', name)));
   }
 
   /** Adds a value of one service, such as an environment variable, and returns the key of its item. */

@@ -3,7 +3,7 @@
 
 import type { Task } from '@serai/api';
 import type { BuildDefinition, PushedPath } from '#images';
-import type { SeedMode, SharedWriter } from '#model';
+import type { Oversubscription, SeedMode, SharedWriter } from '#model';
 import type { ComposeFile } from '../read/document.ts';
 import type { ComposeFileAccess } from '../read/file-access.ts';
 import { normalizedTarget, type PortMapping, type YamlMapping } from '../read/values.ts';
@@ -129,8 +129,8 @@ export interface StackOptions {
   readonly stopsFirst?: readonly string[] | undefined;
   /** Set if the job only serves to list the project's Docker volumes. */
   readonly isSurvey?: boolean;
-  /** Whether the cluster lets a task use more memory than it reserves. */
-  readonly oversubscribes?: boolean;
+  /** Default: `off`. */
+  readonly oversubscription?: Oversubscription;
   /** Whether the servers roll a failed release back. Default: true. */
   readonly reverts?: boolean;
   /** Whether the project's services without `restart` have been restarted after a crash so far. */

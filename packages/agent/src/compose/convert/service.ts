@@ -358,7 +358,7 @@ function devicesOf(value: unknown): HclNode[] {
 }
 
 function resourcesOf(service: YamlMapping, context: ServiceContext): HclNode[] {
-  const { oversubscribes, limited, serviceName } = context;
+  const { oversubscription = 'off', limited, serviceName } = context;
   const deployed = mappingOf(mappingOf(service['deploy'])['resources']);
   const reservations = mappingOf(deployed['reservations']);
   const cpus = numberOf(reservations['cpus']);
@@ -378,10 +378,19 @@ function resourcesOf(service: YamlMapping, context: ServiceContext): HclNode[] {
   };
   const limit = megabytes(mappingOf(deployed['limits'])['memory'] ?? service['mem_limit']);
   const reserved = megabytes(reservations['memory'] ?? service['mem_reservation']);
-  if (!oversubscribes) {
+  if (oversubscription === 'off') {
     // `memory` is the hard limit then, so it cannot be the reservation.
     if (limit === 0) limited.add(serviceName);
     return [...cpu, ...attribute('memory', limit || Math.max(fallbackMemoryMb, reserved))];
+  }
+  // Without a limit, the servers reject the service, unless it runs unchanged already.
+  if (oversubscription === 'refused' && limit > 0) {
+    if ((context.earlier?.get(serviceName)?.task?.Resources?.MemoryMaxMB ?? 0) > 0)
+      context.remark(
+        `now reserves its whole limit of ${limit} MB, since its quota has no "memory_max"`,
+        'risk',
+      );
+    return [...cpu, ...attribute('memory', limit)];
   }
   const memory = Math.min(reserved || reservedMemoryMb, limit || Infinity);
   const most = limit === memory ? undefined : limit || noMemoryLimit;

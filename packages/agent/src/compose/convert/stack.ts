@@ -46,6 +46,8 @@ export interface ConvertedStack {
   readonly secrets: string | undefined;
   /** The items that the job reads from the variable `nomad/jobs/<job>`. */
   readonly secretItems: ReadonlyMap<string, ComposeSecretSource>;
+  /** The secrets that have no item because their files are empty, by the key that it would have. */
+  readonly emptySecrets: readonly string[];
   /** The values that were interpolated into those items. */
   readonly interpolated: readonly string[];
   /** The names that have filled each item. */
@@ -174,6 +176,7 @@ export function convertStack(
     secrets: context.secrets.fileText(),
     variable: context.secrets,
     secretItems: context.secrets.items,
+    emptySecrets: [...context.secrets.emptyKeys],
     interpolated: context.secrets.partsAmong(
       [...given.interpolated.values()].flatMap((values) => [...values]),
     ),

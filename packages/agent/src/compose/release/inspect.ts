@@ -7,7 +7,8 @@ import { UsageError } from '#base';
 import {
   checkComposeDefaults,
   isProjectVolume,
-  noOversubscriptionWarning,
+  type Oversubscription,
+  oversubscriptionIn,
   oversubscriptionProbe,
   projectVariablePath,
   type SharedWriter,
@@ -45,7 +46,7 @@ export interface Inspection extends ExistingProject {
   /** Whether the containers of Docker Compose are taken over. */
   readonly isMigration: boolean;
   readonly volumes: 'docker' | 'host';
-  readonly oversubscribes: boolean;
+  readonly oversubscription: Oversubscription;
 }
 
 /** Reads everything that planning a release needs from the cluster and from this machine's Docker. It changes nothing. */
@@ -109,11 +110,11 @@ export async function inspectProject(
       allowsPaths: node.allowsPaths,
       dockerVolumesIn,
     }),
-    oversubscribes: await allowsOversubscription(session, id),
+    oversubscription: await probeOversubscription(session, id),
   };
 }
 
-async function allowsOversubscription({ client }: ComposeSession, ID: string): Promise<boolean> {
+async function probeOversubscription({ client }: ComposeSession, ID: string): Promise<Oversubscription> {
   const body = { Job: oversubscriptionProbe(ID) };
-  return !(await client.value(routes.jobs.validate, { body })).Warnings.includes(noOversubscriptionWarning);
+  return oversubscriptionIn((await client.value(routes.jobs.validate, { body })).Warnings);
 }

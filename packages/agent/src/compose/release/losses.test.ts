@@ -7,7 +7,7 @@ import { everyCheckout, exchangedVolumeLines, withCreatedVolumes, withImageVolum
 import { convertCompose } from '../convert/convert.ts';
 import { composeJobOf } from './converted-job.ts';
 import { exposureChanges } from './exposure.ts';
-import { dataLeftBehind, filesToRecord, otherFiles, removedServices } from './losses.ts';
+import { dataLeftBehind, emptiedSecrets, filesToRecord, otherFiles, removedServices } from './losses.ts';
 import { profileSelection } from './profiles.ts';
 
 const source = (services: object) => ({
@@ -138,4 +138,27 @@ test('a Git source releases the running services of other profiles, but no stopp
     undefined,
     'a running service brings its migration',
   );
+});
+
+test('an empty file replaces a secret only with -yes, and only the first time', () => {
+  const withFile = (content: string) => {
+    const found = { mode: 0o644, text: content || undefined, bytes: Buffer.from(content) };
+    const stack = convertCompose({
+      text: JSON.stringify({
+        name: 'shop',
+        services: { web: { ...web, secrets: ['db-key'] } },
+        secrets: { 'db-key': { file: './key' } },
+      }),
+      files: {
+        absolute: (path: string) => `/shop/${path}`,
+        localFile: () => found,
+        variable: () => undefined,
+      } as never,
+      pushed: { images: new Map(), files: new Map() },
+    });
+    return { job: composeJobOf(stack, '.', 'a').job, empty: stack.emptySecrets };
+  };
+  const flags = (from: string, to: string): string[] =>
+    emptiedSecrets(withFile(from).job, withFile(to).job, withFile(to).empty).map(({ flag }) => flag);
+  assert.deepEqual([flags('old', ''), flags('old', 'new'), flags('', '')], [['-yes'], [], []]);
 });

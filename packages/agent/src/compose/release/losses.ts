@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: MPL-2.0
-// What a release loses although its command doesn't name that: services, data, and the settings of other files. Pure.
+// What a release loses although its command doesn't name that: services, data, secrets, and the settings of other files. Pure.
 
 import { posix } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { Job, ProjectFiles } from '@serai/api';
 import {
+  bindingsOf,
   isAnonymousVolume,
   projectMounts,
   serviceNames,
@@ -70,6 +71,22 @@ export function dataLeftBehind(
         volume: Source,
       };
     });
+}
+
+/** Returns the running secrets that a release replaces with empty files, as after a `touch` in a checkout that lacks them. */
+export function emptiedSecrets(
+  previous: Job | undefined,
+  next: Job,
+  emptySecrets: readonly string[],
+): ReleaseLoss[] {
+  const before = bindingsOf(previous);
+  const after = bindingsOf(next);
+  return emptySecrets
+    .filter((key) => before.has(key) && !after.has(key))
+    .map((key) => ({
+      text: `${key}: its file is empty, so services would lose the secret. To keep the stored value, declare the secret as "external: true"`,
+      flag: '-yes',
+    }));
 }
 
 /** Returns the files that a release records. One without any env file takes its values from the cluster, as they are. */

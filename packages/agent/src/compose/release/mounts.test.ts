@@ -45,7 +45,7 @@ function plan(web: object, inspection: object = {}, others: object = {}): Releas
     namespaceVolumes: [],
     node: {},
     volumes: 'host',
-    oversubscribes: true,
+    oversubscription: 'on',
     ...inspection,
   } as never);
 }

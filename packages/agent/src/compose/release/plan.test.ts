@@ -22,7 +22,7 @@ function plan(services: object, inspection: object = {}): ReleasePlan {
     hostVolumes: [],
     node: {},
     volumes: 'host',
-    oversubscribes: true,
+    oversubscription: 'on',
     ...inspection,
   } as never);
 }

@@ -170,7 +170,7 @@ function optionsOf(inspection: Inspection): ComposeProject {
     earlier,
     checkout: checkoutOf(source),
     earlierPathSources: inspection.record?.PathSources,
-    oversubscribes: inspection.oversubscribes,
+    oversubscription: inspection.oversubscription,
     allowEgress: request.allowEgress,
     sharesData: request.sharesData,
     ingress: request.ingress ?? meta['compose_ingress'] !== 'false',

@@ -18,7 +18,7 @@ import { chooseImageSources, type ImageSources, isPullRequested } from './image-
 import { type Inspection, inspectProject } from './inspect.ts';
 import { findLocalData } from './local-data.ts';
 import { localImages } from './local-images.ts';
-import { otherFiles, type ReleaseLoss, removedServices } from './losses.ts';
+import { emptiedSecrets, otherFiles, type ReleaseLoss, removedServices } from './losses.ts';
 import { filesOmittedByMigration } from './migration-changes.ts';
 import { readableNodes } from './nodes.ts';
 import { renamedProjectNotes } from './other-jobs.ts';
@@ -102,6 +102,7 @@ async function reviewChange(session: UpSession, inspection: Inspection, { job, s
     ...otherFiles(record?.Files ?? undefined, request.files, isGitSource(inspection.source.checkout)),
     ...(request.isFirstFromGit ? await replacedCopies(stack.uploads) : []),
     ...removedServices(previous, job),
+    ...emptiedSecrets(previous, job, stack.emptySecrets),
     ...(await writtenDataLeftBehind(session, inspection, job)),
     ...renamed.map((text): ReleaseLoss => ({ text, flag: '-yes' })),
   ]);
@@ -134,8 +135,8 @@ export async function composeUp(
   const outcome = await applyRelease(session, inspection, plan);
 
   const unplaced = Object.entries('unplaced' in outcome ? outcome.unplaced : {});
-  const stopsFirst = unplaced.flatMap(([name, { Surge, NodesExhausted }]) =>
-    Surge && NodesExhausted > 0 ? name : [],
+  const stopsFirst = unplaced.flatMap(([name, { Surge, NodesExhausted, QuotaExhausted }]) =>
+    Surge && (NodesExhausted > 0 || QuotaExhausted?.length) ? name : [],
   );
   const stopFirstPlan =
     stopsFirst.length > 0
@@ -143,7 +144,7 @@ export async function composeUp(
       : plan;
   if (stopFirstPlan.hcl === plan.hcl) return { plan, outcome };
   session.note(
-    `${stopsFirst.join(', ')}: stops before it is replaced, since no node has capacity for a second instance`,
+    `${stopsFirst.join(', ')}: stops before it is replaced, since the nodes or the quota have no capacity for a second instance`,
   );
   return { plan: stopFirstPlan, outcome: await applyRelease(session, inspection, stopFirstPlan) };
 }

@@ -26,7 +26,7 @@ import {
   type WriteRequest,
 } from '@serai/api';
 import { AppError, must, runCooperatively } from '#base';
-import { canonicalizeSubmitted, jobBytes, noOversubscriptionWarning, oversubscriptionProbe } from '#model';
+import { canonicalizeSubmitted, jobBytes, oversubscriptionIn, oversubscriptionProbe } from '#model';
 import { largeHistoryBytes } from '../limits.ts';
 import { keyProblemsOf } from '../request/body.ts';
 import type { Call, HandlersOf } from '../request/call.ts';
@@ -61,10 +61,10 @@ export const jobHandlers: HandlersOf<typeof routes.jobs> = {
 
   convertCompose: async (call) => {
     const convert = must(call.services.convertCompose, 'Compose converter');
-    if (!call.body.ForRelease) return json(await convert(call.body, false));
+    if (!call.body.ForRelease) return json(await convert(call.body, 'off'));
     const { job, write } = await prepareJob(call, oversubscriptionProbe('probe'), {});
     const { Warnings } = await call.services.rpc.call(Job_Validate, { ...write, Job: job }, call);
-    return json(await convert(call.body, !Warnings.includes(noOversubscriptionWarning)));
+    return json(await convert(call.body, oversubscriptionIn(Warnings)));
   },
 
   validate: async (call) => {

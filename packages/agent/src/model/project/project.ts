@@ -9,6 +9,7 @@ import { composeCommand } from '../job-terms.ts';
 import { runsOnce } from '../release/release.ts';
 import { noMemoryLimit } from '../resources.ts';
 import { isScheduledGroup } from '../service-schedule.ts';
+import { noOversubscriptionWarning } from '../validate/warnings/warnings.ts';
 import { hasSharedGroups, sharedGroupsProblem } from './legacy.ts';
 import { dataChangingGroup } from './mounts.ts';
 import { withSharedFiles } from './shared-data.ts';
@@ -100,6 +101,21 @@ export function crashedDuringDeployment(alloc: Allocation, task: string): boolea
   return (
     TaskStates?.[task]?.Events?.some(({ Type, ExitCode }) => Type === 'Terminated' && ExitCode !== 0) === true
   );
+}
+
+/**
+ * Whether a task may use more memory than it reserves. With `off`, the scheduler kills it above its reservation. With
+ * `refused`, the namespace's quota has the servers reject such a task.
+ */
+export type Oversubscription = 'on' | 'off' | 'refused';
+
+/** How the warning begins that a quota doesn't count all of a task's memory. */
+export const uncountedMemoryWarning = 'The quota counts only the reserved memory of';
+
+/** Reads the warnings from the validation of `oversubscriptionProbe`. */
+export function oversubscriptionIn(warnings: string): Oversubscription {
+  if (warnings.includes(noOversubscriptionWarning)) return 'off';
+  return warnings.includes(uncountedMemoryWarning) ? 'refused' : 'on';
 }
 
 /** Returns a job whose validation warns unless memory can be oversubscribed. A tenant's token can't read that setting. */

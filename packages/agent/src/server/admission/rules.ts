@@ -11,6 +11,7 @@ import { driverConfigRule } from './rules/driver-config.ts';
 import { dispatchFootprintRule, footprintRule } from './rules/footprint.ts';
 import { identityRule } from './rules/identity.ts';
 import { ingressRule } from './rules/ingress.ts';
+import { memoryQuotaRule } from './rules/memory-quota.ts';
 import { meshRule } from './rules/mesh.ts';
 import { meshDenialsRule } from './rules/mesh-denials.ts';
 import { mistakesRule } from './rules/mistakes.ts';
@@ -63,6 +64,7 @@ export const admissionRules: readonly AdmissionRule[] = [
   soleWriterCanaryRule,
   volumeWritersRule,
   createdVolumesRule,
+  memoryQuotaRule,
   dependenciesRule,
   identityRule,
   sentinelRule,

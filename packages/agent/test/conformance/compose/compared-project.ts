@@ -23,7 +23,7 @@ export function convertedProject(name: string): ConvertedStack {
       localFile: (path) => files.localFile(path) ?? { mode: 0o600, text: 'x', bytes: Buffer.from('x') },
     },
     pushed: { images: new Map(), files: new Map() },
-    oversubscribes: true,
+    oversubscription: 'on',
   });
 }
 

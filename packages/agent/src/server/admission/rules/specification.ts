@@ -28,7 +28,7 @@ const hasExternalConsul = ({ Attributes }: Node): boolean =>
   Attributes?.['consul.version'] !== undefined && Attributes['consul.builtin'] === undefined;
 
 /** Whether `memory_max` takes effect in this node pool. */
-function allowsOversubscription(state: StateReader, pool: string): boolean {
+export function allowsOversubscription(state: StateReader, pool: string): boolean {
   const ofPool = state.nodePool(pool)?.SchedulerConfiguration?.MemoryOversubscriptionEnabled;
   return ofPool ?? state.schedulerConfig().MemoryOversubscriptionEnabled;
 }

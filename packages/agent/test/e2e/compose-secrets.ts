@@ -122,11 +122,13 @@ export async function checkSecrets(
 
   await t.test('after a rotation', () => checkRotation(machine, { cwd, env }, viewer));
   await t.test('an empty file does not erase it unasked', async () => {
-    writeFileSync(join(cwd, 'key.bin'), '');
-    const { code, stderr } = await machine.serai(`compose up ${envFiles}`, { cwd, env });
-    writeFileSync(join(cwd, 'key.bin'), '\0HUSHkey');
-    assert.match(stderr, /key: its file is empty/);
-    assert.equal(code, 1);
+    for (const content of ['', '\n']) {
+      writeFileSync(join(cwd, 'key.bin'), content);
+      const { code, stderr } = await machine.serai(`compose up ${envFiles}`, { cwd, env });
+      writeFileSync(join(cwd, 'key.bin'), '\0HUSHkey');
+      assert.match(stderr, /key: is empty here/);
+      assert.equal(code, 1);
+    }
   });
   await t.test('in a binary secret', { skip: skipUnlessNightly() }, async () => {
     await machine.ok('compose env set key', { cwd, env, input: '\0HUSHnew\n' });

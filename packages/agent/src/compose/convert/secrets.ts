@@ -35,7 +35,7 @@ export class ComposeSecrets {
   readonly words: { service: string; variable: string; use: Resolved | undefined }[] = [];
   /** The absolute path of each mounted file that is an item, by its key. */
   readonly mountedFiles: Map<string, string> = new Map();
-  /** The keys of the secrets that have no item, because their files are empty. */
+  /** The keys of the secrets whose files are empty, and which therefore have no item. */
   readonly emptyKeys: Set<string> = new Set();
   readonly #path: string;
   readonly #items = new Map<string, ComposeSecretSource>();

@@ -1,9 +1,16 @@
 // SPDX-License-Identifier: MPL-2.0
 
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { describe, test } from 'node:test';
 import { IngressSettings, type Job, make } from '@serai/api';
-import { everyCheckout, exchangedVolumeLines, withCreatedVolumes, withImageVolumes, withStop } from '#model';
+import {
+  everyCheckout,
+  exchangedVolumeLines,
+  findTaskGroup,
+  withCreatedVolumes,
+  withImageVolumes,
+  withStop,
+} from '#model';
 import { convertCompose } from '../convert/convert.ts';
 import { composeJobOf } from './converted-job.ts';
 import { exposureChanges } from './exposure.ts';
@@ -140,13 +147,14 @@ test('a Git source releases the running services of other profiles, but no stopp
   );
 });
 
-test('an empty file replaces a secret only with -yes, and only the first time', () => {
-  const withFile = (content: string) => {
+describe('an empty file replaces a secret only with -yes', () => {
+  function withFile(content: string) {
     const found = { mode: 0o644, text: content || undefined, bytes: Buffer.from(content) };
+    const service = { ...web, secrets: ['db-key'] };
     const stack = convertCompose({
       text: JSON.stringify({
         name: 'shop',
-        services: { web: { ...web, secrets: ['db-key'] } },
+        services: { web: service, worker: service },
         secrets: { 'db-key': { file: './key' } },
       }),
       files: {
@@ -156,9 +164,23 @@ test('an empty file replaces a secret only with -yes, and only the first time', 
       } as never,
       pushed: { images: new Map(), files: new Map() },
     });
-    return { job: composeJobOf(stack, '.', 'a').job, empty: stack.emptySecrets };
-  };
-  const flags = (from: string, to: string): string[] =>
-    emptiedSecrets(withFile(from).job, withFile(to).job, withFile(to).empty).map(({ flag }) => flag);
-  assert.deepEqual([flags('old', ''), flags('old', 'new'), flags('', '')], [['-yes'], [], []]);
+    const items = new Map(content === '' ? [] : [['db_key', content]]);
+    return { job: composeJobOf(stack, '.', 'a').job, items, emptySecrets: stack.emptySecrets };
+  }
+  const asks = (from: string, to: string): boolean =>
+    emptiedSecrets(withFile(from).job, withFile(to), withFile(from).items).length > 0;
+
+  test('the first time', () => {
+    for (const empty of ['', '\n']) assert.deepEqual([asks('old', empty), asks(empty, empty)], [true, false]);
+    assert.equal(asks('old', 'new'), false);
+  });
+
+  test('also while a service outside the release keeps it', () => {
+    const { job: previous } = withFile('old');
+    const next = withFile('');
+    const TaskGroups = [findTaskGroup(next.job, 'web'), findTaskGroup(previous, 'worker')];
+    const partial = { ...next, job: { ...next.job, TaskGroups } as Job };
+    assert.partialDeepStrictEqual(emptiedSecrets(previous, partial, new Map()), [{ flag: '-yes' }]);
+    assert.deepEqual(emptiedSecrets(previous, { ...next, job: previous }, new Map()), []);
+  });
 });

@@ -5,8 +5,8 @@ import { posix } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { Job, ProjectFiles } from '@serai/api';
 import {
-  bindingsOf,
   isAnonymousVolume,
+  itemUses,
   projectMounts,
   serviceNames,
   volumeBlocksOf,
@@ -73,20 +73,35 @@ export function dataLeftBehind(
     });
 }
 
-/** Returns the running secrets that a release replaces with empty files, as after a `touch` in a checkout that lacks them. */
+/** What a release's files say about its secrets, each by the name of its item. */
+interface ReleasedSecrets {
+  readonly job: Job;
+  readonly items: ReadonlyMap<string, string>;
+  /** The secrets whose files have no bytes. They are not among `items`. */
+  readonly emptySecrets: readonly string[];
+}
+
+/**
+ * Returns the running secrets and configs that a release replaces with nothing, as after a `touch` in a checkout that lacks
+ * their files, or with a line break, as after an `echo` of an unset variable. `stored` has the values that a release can replace.
+ */
 export function emptiedSecrets(
   previous: Job | undefined,
-  next: Job,
-  emptySecrets: readonly string[],
+  { job, items, emptySecrets }: ReleasedSecrets,
+  stored: ReadonlyMap<string, string>,
 ): ReleaseLoss[] {
-  const before = bindingsOf(previous);
-  const after = bindingsOf(next);
-  return emptySecrets
-    .filter((key) => before.has(key) && !after.has(key))
-    .map((key) => ({
-      text: `${key}: its file is empty, so services would lose the secret. To keep the stored value, declare the secret as "external: true"`,
-      flag: '-yes',
-    }));
+  const services = new Set(serviceNames(job));
+  const mounted = itemUses(job).filter(({ variable }) => variable === undefined);
+  const stillMounted = new Set(mounted.map(({ service, name }) => `${service} ${name}`));
+  const emptied = (previous ? itemUses(previous) : []).filter(({ service, name }) =>
+    stillMounted.has(`${service} ${name}`)
+      ? items.get(name)?.trim() === '' && Boolean(stored.get(name)?.trim())
+      : services.has(service) && emptySecrets.includes(name),
+  );
+  return [...new Set(emptied.map(({ name }) => name))].map((name) => ({
+    text: `${name}: is empty here, so services would lose its value. Restore its file, or use the stored value with "external: true"`,
+    flag: '-yes',
+  }));
 }
 
 /** Returns the files that a release records. One without any env file takes its values from the cluster, as they are. */

@@ -78,3 +78,11 @@ export function variableItems(
   if (tooLarge) throw new AppError('invalid', `${source.filename ?? 'compose.yaml'}: ${tooLarge}`);
   return items;
 }
+
+/** Returns the stored items that a release can replace, which excludes those from `compose env set`. Empty if they are unreadable. */
+export function replaceableValues({ variable, record }: Inspection): Map<string, string> {
+  const values = new Map(Object.entries(variable?.Items ?? {}));
+  // A name has a revision only while it is set.
+  for (const { Name, Revision } of record?.EnvNames ?? []) if (Revision) values.delete(Name);
+  return values;
+}

@@ -24,6 +24,7 @@ import { readableNodes } from './nodes.ts';
 import { renamedProjectNotes } from './other-jobs.ts';
 import { convertRelease, planRelease, type ReleasePlan } from './plan.ts';
 import { checkImagePlatforms, type PushSession, pushProject } from './push.ts';
+import { replaceableValues } from './secrets.ts';
 import { narrowedPlan, releasedPart } from './selection.ts';
 import type { ComposeSession } from './session.ts';
 import { replacedCopies } from './uploads.ts';
@@ -85,7 +86,7 @@ export async function draftRelease(session: UpSession, source: ComposeProject, r
 }
 
 /** Reports how a release changes routes, ports and the commit, and asks to confirm what it would remove or leave behind. */
-async function reviewChange(session: UpSession, inspection: Inspection, { job, stack }: ReleasePlan) {
+async function reviewChange(session: UpSession, inspection: Inspection, { job, stack, items }: ReleasePlan) {
   const { job: previous, record, request } = inspection;
   const settings =
     previous && (await unlessStatus([403, 404], session.client.value(routes.ingress.settings, {})));
@@ -102,7 +103,11 @@ async function reviewChange(session: UpSession, inspection: Inspection, { job, s
     ...otherFiles(record?.Files ?? undefined, request.files, isGitSource(inspection.source.checkout)),
     ...(request.isFirstFromGit ? await replacedCopies(stack.uploads) : []),
     ...removedServices(previous, job),
-    ...emptiedSecrets(previous, job, stack.emptySecrets),
+    ...emptiedSecrets(
+      previous,
+      { job, items, emptySecrets: stack.emptySecrets },
+      replaceableValues(inspection),
+    ),
     ...(await writtenDataLeftBehind(session, inspection, job)),
     ...renamed.map((text): ReleaseLoss => ({ text, flag: '-yes' })),
   ]);

@@ -31,7 +31,7 @@ async function run(
 
 test('the example policy tests pass', async () => {
   const { code, out } = await run('acl policy test policies.test.hcl');
-  assert.deepEqual([code, out], [0, '21 expectations passed.\n']);
+  assert.deepEqual([code, out], [0, '26 expectations passed.\n']);
 });
 
 test('a failing test is shown with the rule that decided it', async () => {

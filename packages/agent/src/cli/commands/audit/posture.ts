@@ -60,8 +60,9 @@ async function usageFindings(
   flags: EventQuery['flags'],
   { client }: Pick<Api, 'client'>,
 ): Promise<{ readonly findings: readonly PostureFinding[]; readonly skipped?: string }> {
-  const tokens = await unlessStatus([403], client.value(routes.aclTokens.list, {}));
-  if (!tokens) return { findings: [], skipped: 'it needs a management token' };
+  // A cluster without ACLs responds with 400.
+  const tokens = await unlessStatus([400, 403], client.value(routes.aclTokens.list, {}));
+  if (!tokens) return { findings: [], skipped: 'it needs ACLs and a management token' };
   const rights = await readUsage(context, flags).catch((error: unknown) => {
     // A configuration error continues with a source excerpt.
     return AppError.from(error).message.split('\n')[0] ?? '';

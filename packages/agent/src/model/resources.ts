@@ -72,6 +72,8 @@ export function lifecyclePhase(lifecycle: Task['Lifecycle'] | undefined): Phase 
 
 /** The value of `memory_max` that removes a task's hard memory limit. */
 export const noMemoryLimit = -1;
+/** How the warning about an ignored `memory_max` begins. */
+export const noOversubscriptionWarning = 'Memory oversubscription is not enabled';
 /** What a task without a hard memory limit counts as, in MiB: more than any quota's `memory_max` allows. */
 export const unlimitedMemoryMb = 2 ** 32;
 

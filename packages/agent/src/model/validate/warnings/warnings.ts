@@ -10,6 +10,7 @@ import { requestsConsulToken } from '../../consul-token.ts';
 import { isComposeJob } from '../../healthcheck.ts';
 import { ignoresIdentityTtl } from '../../identity-ttl.ts';
 import { mayFinish } from '../../release/release.ts';
+import { noOversubscriptionWarning } from '../../resources.ts';
 import { quote } from '../error-list.ts';
 import { restartsForever } from '../policies.ts';
 import { releaseWarnings } from '../release.ts';
@@ -205,9 +206,6 @@ function unusedParts(task: Task): string[] {
     );
   return warnings;
 }
-
-/** How the warning about an ignored `memory_max` begins. */
-export const noOversubscriptionWarning = 'Memory oversubscription is not enabled';
 
 function oversubscriptionWarnings(group: TaskGroup): string[] {
   return (group.Tasks ?? [])

@@ -151,8 +151,11 @@ async function auditWithoutManagement(server: Place): Promise<void> {
   assert.match(await serai('audit credentials'), /Client tokens/);
   assert.match(await serai("acl who 'submit-job on namespace red'"), /alice/);
   assert.match(await serai('operator impact -action=drain -node=m2'), /\bweb +g +m2\b/);
-  for (const report of ['audit posture', 'network ports'])
-    assert.doesNotMatch(await serai(report), /denied|403/);
+  // The replaced server may not report yet.
+  const prefix = `NOMAD_TOKEN=${token.trim()} serai`;
+  await untilSays(server, `${prefix} audit posture`, /checks of 4 agents/);
+  await untilSays(server, `${prefix} network ports`, /m3.*4646/s);
+  assert.match(await serai('audit posture'), /Skipped the check .* it needs ACLs and a management token/);
   for (const line of [
     'var get -namespace=red nomad/jobs/web',
     'job stop -namespace=red web',

@@ -383,7 +383,7 @@ function resourcesOf(service: YamlMapping, context: ServiceContext): HclNode[] {
     if (limit === 0) limited.add(serviceName);
     return [...cpu, ...attribute('memory', limit || Math.max(fallbackMemoryMb, reserved))];
   }
-  // Without a limit, the servers reject the service, unless it runs unchanged already.
+  // The quota counts only reservations, so a service reserves its whole limit. Admission rejects one without a limit.
   if (oversubscription === 'refused' && limit > 0) {
     if ((context.earlier?.get(serviceName)?.task?.Resources?.MemoryMaxMB ?? 0) > 0)
       context.remark(
